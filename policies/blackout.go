@@ -67,12 +67,12 @@ func (b Blackout) describeTimes() string {
 	return text
 }
 
-// BlackoutAt returns a blackout window that contains any of the times, if there is one.
+// BlackoutAt returns a blackout that contains any of the times, if there is one.
 func (s Schedule) BlackoutAt(times ...time.Time) (Blackout, bool) {
 	return findFirst(s.Blackouts, func(b Blackout) bool { return slices.ContainsFunc(times, b.Contains) })
 }
 
-// AfterBlackout returns the first time from t on that is in no blackout window. Windows may
+// AfterBlackout returns the first time from t on that is in no blackout. Blackouts may
 // overlap or follow each other. It returns false if recurring windows cover the whole week.
 func (s Schedule) AfterBlackout(t time.Time) (time.Time, bool) {
 	const maxSteps = 8 * 24 * 60 // minutes, after which recurring windows repeat
@@ -123,7 +123,7 @@ func (r *reader) readWindow(b *block, noun string) (Blackout, bool) {
 		case !end.After(start):
 			r.diags.add(b.pos("to"), "empty "+noun, "to must be later than from")
 		case b.has("days"):
-			r.diags.add(b.pos("days"), "days with dates", "a window between two dates covers every day; remove days, or write from and to as times of day")
+			r.diags.add(b.pos("days"), "days with dates", "a period between two dates covers every day; remove days, or write from and to as times of day")
 		}
 		return Blackout{start: start, end: end}, len(*r.diags) == first
 	}

@@ -48,17 +48,20 @@ func declaredBlock(kind string) BlockType {
 var modeNames = []string{string(Plan), string(Apply)}
 
 var (
-	taskModeField = schema.Field{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Its mode, with or without a schedule (default that of the policy)."}
-	enabledField  = schema.Field{Name: "enabled", Kind: schema.Bool, Default: true, Doc: "`false` removes the task, also an inherited one."}
+	taskModeField = schema.Field{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Mode of this task. It applies both to scheduled runs and to `mqhk run` (default that of the policy)."}
+	enabledField  = schema.Field{Name: "enabled", Kind: schema.Bool, Default: true, Doc: "`false` removes the task from the policy. Use it to turn off a task that the policy inherits."}
 )
 
 var windowFields = []schema.Field{
 	{Name: "days", Kind: schema.Strings,
-		Doc: "Days on which a recurring window begins: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. Without `from` and `to`, the whole days (default every day)."},
+		Doc: "Days on which a recurring period begins: `mon`, `tue`, `wed`, `thu`, `fri`, `sat`, `sun`. " +
+			"Without `from` and `to`, the period lasts for the whole of each day (default every day)."},
 	{Name: "from", Kind: schema.String,
-		Doc: "Start: a time of day such as `22:00` for a recurring window, or `2026-12-20` or `2026-12-20 18:00` for a fixed one."},
+		Doc: "Start of the period. For a recurring period, write a time of day, such as `22:00`. " +
+			"For a single period, write `2026-12-20` or `2026-12-20 18:00`."},
 	{Name: "to", Kind: schema.String,
-		Doc: "End, written like `from`. A time of day before `from` is on the next day. A date without a time includes that day."},
+		Doc: "End of the period, written like `from`. If `from` is `22:00` and `to` is `04:00`, the period ends on the next day. " +
+			"A date without a time includes that whole day."},
 }
 
 var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone of the system's local timestamps, as Area/City."}
@@ -74,36 +77,44 @@ var language = []BlockType{{
 		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy show`."},
 		{Name: "extends", Kind: schema.String,
 			Doc: "Bundled policy whose tasks and schedules this policy inherits: `conservative`, `fast-startup` or `aggressive`. " +
-				"A `task` block with the header of an inherited task overrides only what it sets; any other adds a task."},
-		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Mode of all tasks that set none, with or without a schedule. " +
-			"`plan` is a recorded dry run, even in `mqhk run --apply`. `apply` performs the actions, and no other policy deletes what the task keeps."},
+				"To change an inherited task, write a `task` block with the same plugin and name, and set only the arguments that differ. " +
+				"Any other `task` block adds a task."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Default: string(Plan), Doc: "Mode of each task that has no `mode` of its own, both for scheduled runs and for `mqhk run`. " +
+			"In mode `plan`, every run is a dry run, even `mqhk run --apply`. " +
+			"In mode `apply`, the task performs its actions, and no other policy may delete what the task keeps."},
 		{Name: "targets", Kind: schema.Strings,
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
 		{Name: "exclude", Kind: schema.Strings,
 			Doc: "Patterns of targets on which no task or store task of this policy runs. The platform may be omitted, as in `\"TEST*\"`."},
 		{Name: "store", Kind: schema.String,
-			Doc: "Only with `extends`: the store for receivers, extents, diagnostic files and configuration backups. It does not change `unsaved` (default inherited)."},
+			Doc: "Only with `extends`: the store in which the inherited tasks put receivers, extents, diagnostic files and configuration backups. " +
+				"Naming a store does not change `unsaved` in those tasks (default inherited)."},
 		{Name: "recovery_window", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
-			Doc: "Any backup that was started within this time can be rolled forward, without a note; see docs/guides/backups.md. " +
-				"It must be longer than the age of the oldest backup that you rely on. It applies to the tasks that manage a log and set none."},
+			Doc: "mqhk keeps the log to roll forward any backup that was started within this time, without a note; see docs/guides/backups.md. " +
+				"The recovery window must be longer than the age of the oldest backup that you rely on. " +
+				"It applies to each task that manages a log and has no `recovery_window` of its own."},
 	},
 }, {
 	Name: "schedule", Parent: "`policy`, `task` or `store_task`", contains: []string{"blackout", "trigger"},
-	Doc: "A schedule says when `mqhk agent` runs tasks. If neither a task nor its policy has one, the task runs only manually. " +
-		"The schedule of a task inherits what it does not set from that of its policy; if it sets `cron`, it does not inherit `jitter` and `trigger`.\n\n" +
-		"When daylight saving time begins or ends, a fixed time runs once: right after the skipped hour, or in the first pass of the repeated hour. " +
-		"An expression with `*` or `*/n` hours runs in both passes. `mqhk next` shows the resulting times.",
+	Doc: "A schedule says when `mqhk agent` runs tasks. " +
+		"If neither a task nor its policy has a schedule, the task runs only when you start it with `mqhk run`.\n\n" +
+		"A task's own schedule inherits from the policy's schedule whatever it does not set. " +
+		"There is one exception: if the task's schedule sets `cron`, it does not inherit `jitter` and `trigger`.\n\n" +
+		"When daylight saving time begins or ends, a task with a fixed time still runs once. Suppose that the task is scheduled for 02:30. " +
+		"If the clock skips from 02:00 to 03:00, the task runs right after the skipped hour. If 02:30 occurs twice, the task runs the first time. " +
+		"A task whose hour is `*` or `*/n` runs in both passes of the repeated hour. `mqhk next` shows the resulting times.",
 	Fields: []schema.Field{
 		{Name: "cron", Kind: schema.String, Required: true,
 			Doc: "Minute, hour, day of month, month and day of week; or `@hourly`, `@daily`, `@weekly`, `@monthly`, `@yearly`, " +
-				"or an interval of at least a minute, such as `@every 90m`. If both days are restricted, either one matches."},
+				"or an interval of at least a minute, such as `@every 90m`. If you give both a day of month and a day of week, the task runs on both."},
 		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `cron`, as Area/City or `UTC`. Omitting it causes a warning."},
-		{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "The same as `mode` in the enclosing block."},
+		{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Another place to set the `mode` of the policy or task that contains this schedule."},
 		{Name: "catch_up_within", Kind: schema.Duration, Default: 6 * time.Hour, Max: int64(7 * day),
-			Doc: "One run replaces those missed while no agent was running, if it is at most this late. " +
-				"An apply that could not do its work is made up within the same time, which starts at the end of a blackout window or planned stop."},
+			Doc: "How late the agent may start a run that it has missed, or a make-up run for an apply that could not do its work. " +
+				"With the default, the run of 02:00 can start until 08:00. Several missed runs are replaced by one run. " +
+				"If a blackout or a planned stop delays the apply, this time counts from the end of the blackout or stop."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
-			Doc: "Maximum delay of the start, to spread the load. All agents calculate the same delay."},
+			Doc: "The agent delays each run by up to this time, to spread the load. All agents calculate the same delay."},
 		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run on one target, including its retries."},
 		{Name: "retries", Kind: schema.Int, Default: int64(defaultRetries), Max: 20,
 			Doc: "How often a run is retried if its target cannot be reached or its plugin does not start. " +
@@ -111,20 +122,23 @@ var language = []BlockType{{
 	},
 }, {
 	Name: "blackout", Parent: "`schedule`", repeats: true,
-	Doc: "A blackout window is a period in which the agent starts no apply. It makes dry runs instead, and one apply when the window ends. " +
-		"A run in progress finishes. Times are in the schedule's time zone. A schedule may have several windows. " +
-		"Those in the schedule of a policy apply to all of its tasks and store tasks.",
+	Doc: "A blackout is a period in which the agent starts no apply. The agent makes dry runs instead, and one apply when the blackout ends. " +
+		"A run that is in progress when the blackout begins is finished.\n\n" +
+		"The times are in the schedule's time zone. A schedule may have several blackouts. " +
+		"A blackout in the schedule of a policy applies to all tasks and store tasks of that policy.",
 	Fields: windowFields,
 }, {
 	Name: "trigger", Parent: "`schedule`",
-	Doc: "A trigger also runs the task, in the schedule's mode, on a target whose log file system (Multiplatforms) or ASP (IBM i) is filling up. " +
-		"While the usage stays above the threshold, the task runs again only after it has grown by two percentage points. " +
-		"Without this block, the defaults apply to the tasks that manage a log. A trigger does not apply to z/OS.",
+	Doc: "A trigger makes the agent run a task early, when the target's log file system (Multiplatforms) or ASP (IBM i) is filling up. " +
+		"The task runs in its usual mode. A task that manages a log has a trigger with the default values even without this block. " +
+		"Triggers do not apply to z/OS.\n\n" +
+		"If the usage stays above the threshold, the trigger runs the task again only when the usage has grown by two more percentage points. " +
+		"For example, if the disk is still 83% full after the run, the next early run comes at 85%.",
 	Fields: []schema.Field{
-		{Name: "used_percent", Kind: schema.Int, Default: int64(defaultTrigger.UsedPercent), Min: 1, Max: 100, Doc: "Usage at or above which the task runs."},
-		{Name: "check_every", Kind: schema.Duration, Default: defaultTrigger.CheckEvery, Min: int64(time.Minute), Max: int64(day), Doc: "How often the target is watched, which reads the usage."},
+		{Name: "used_percent", Kind: schema.Int, Default: int64(defaultTrigger.UsedPercent), Min: 1, Max: 100, Doc: "The task runs when the disk is at least this many percent full."},
+		{Name: "check_every", Kind: schema.Duration, Default: defaultTrigger.CheckEvery, Min: int64(time.Minute), Max: int64(day), Doc: "Interval of the watch, which is the agent's regular check of the target. Each watch reads the disk usage."},
 		{Name: "min_interval", Kind: schema.Duration, Default: defaultTrigger.MinInterval, Min: int64(time.Minute), Max: int64(7 * day),
-			Doc: "Minimum time since the previous scheduled or triggered run of the task on the target."},
+			Doc: "The trigger waits at least this long after the previous scheduled or triggered run of the task on the target."},
 	},
 }, {
 	Name: "store_task", Labels: `"OPERATION"`, Parent: "`policy`", repeats: true, contains: []string{"schedule"},
@@ -138,7 +152,7 @@ var language = []BlockType{{
 	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`", repeats: true, contains: []string{"limits", "config", "schedule"},
 	Doc: "A task runs one plugin on a set of targets. Its name is unique within the policy. " +
 		"It may contain one [limits](#limits), [config](#config) and [schedule](#schedule) block each. " +
-		"`margin`, `keep_newest` and `recovery_window` can only keep more than the strategy does.",
+		"The strategy decides which segments the task must keep. `margin`, `keep_newest` and `recovery_window` can add to those segments, but never take any away.",
 	Fields: []schema.Field{
 		{Name: "targets", Kind: schema.Strings, Required: true, Doc: "Target patterns; at least one."},
 		{Name: "exclude", Kind: schema.Strings, Doc: "Patterns of targets on which the task does not run, in addition to those that the policy excludes. The platform may be omitted."},
@@ -152,16 +166,19 @@ var language = []BlockType{{
 				"A path with a symbolic link, or in the data or log directory of a queue manager, is refused."},
 		{Name: "unsaved", Kind: schema.String, Default: recovery.DeferUnsaved.String(),
 			OneOf: []string{recovery.DeferUnsaved.String(), recovery.SaveUnsaved.String(), recovery.DeleteUnsaved.String()},
-			Doc: "What happens to a segment that no recovery needs and that was never saved. " +
-				"`defer` keeps it until your backup has saved it; an extent needs `mqhk note saved`. A damaged segment cannot be saved, and is always deleted. " +
-				"`save` archives it first and requires `store`. `delete` deletes it without a copy."},
-		{Name: "margin", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of segments to keep before the oldest needed one."},
+			Doc: "What happens to a segment that no recovery needs and that was never saved. `delete` deletes the segment without a copy. " +
+				"`save` archives the segment first, and requires `store`. " +
+				"`defer` keeps the segment until your own backup has saved it; for an extent, report the save with `mqhk note saved`. " +
+				"A damaged segment cannot be saved, so it is deleted with any of the three values."},
+		{Name: "margin", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of extra segments to keep, older than the oldest segment that is needed."},
 		{Name: "keep_newest", Kind: schema.Int, Default: int64(0), Max: 100_000, Doc: "Number of newest segments that are always kept, including the current one."},
 		{Name: "recovery_window", Kind: schema.Duration, Max: int64(3650 * day),
-			Doc: "Any backup that was started within this time can be rolled forward. That log moves to the store " +
-				"if the strategy or `unsaved` archives segments, and otherwise stays on the system (default that of the policy)."},
+			Doc: "mqhk keeps the log to roll forward any backup that was started within this time. " +
+				"If the task archives segments, because of its strategy or `unsaved`, that log moves to the store. " +
+				"Otherwise it stays on the system (default that of the policy)."},
 		{Name: "min_age", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
-			Doc: "The older name of `recovery_window`, with one difference: its log always stays on the system. If both are set, both apply."},
+			Doc: "The older name of `recovery_window`. There is one difference: the task never moves the log that `min_age` keeps to a store. " +
+				"If you set both arguments, both apply."},
 		{Name: "trust_error_log", Kind: schema.Bool,
 			Doc: "Multiplatforms: if DISPLAY QMSTATUS does not give the recovery points, take them from messages AMQ7467 and AMQ7468 " +
 				"in the error log. An outdated or incomplete error log still blocks deletion."},
@@ -175,11 +192,11 @@ var language = []BlockType{{
 		{Name: "max_deletes", Kind: schema.Int, Min: 1, Max: 1_000_000,
 			Doc: "Maximum number of segments. If more are eligible, the oldest are deleted and a finding reports the rest (default no limit)."},
 		{Name: "max_percent", Kind: schema.Int, Min: 1, Max: 100,
-			Doc: "If a larger percentage of the segments on the system is eligible, deletion is blocked with a critical finding (default no limit)."},
+			Doc: "If a run would delete more than this percentage of the segments on the system, it deletes none, and reports a critical finding (default no limit)."},
 	},
 }, {
 	Name: "config", Parent: "`task`", hasSettings: true,
-	Doc: "The block holds the settings of the task's plugin. For a third-party plugin, see `mqhk plugin describe NAME`.",
+	Doc: "The block contains the settings of the task's plugin. For a third-party plugin, see `mqhk plugin describe NAME`.",
 }, {
 	Name: "queue_manager", Labels: `"LABEL"`, contains: []string{"connection", "planned_stop"},
 	Doc: "A queue manager is a target and needs one [connection](#connection). All targets must have different labels. " +
@@ -187,7 +204,7 @@ var language = []BlockType{{
 		"A name has up to 48 letters, digits, `.`, `_` and `%`; on z/OS, up to four of `A-Z 0-9 $ # @`. " +
 		"On Multiplatforms, a name may also contain `/`, and then needs another label.",
 	Fields: []schema.Field{
-		{Name: "name", Kind: schema.String, Doc: "Name of the queue manager (default the label). With it, the label may also contain `-`. Not on z/OS."},
+		{Name: "name", Kind: schema.String, Doc: "Name of the queue manager, if it differs from the label. If you set `name`, the label may also contain `-`. Not on z/OS (default the label)."},
 		{Name: "platform", Kind: schema.String, Required: true, OneOf: platformNames, Doc: "`multiplatforms` is Linux, AIX or Windows."},
 		{Name: "library", Kind: schema.String, Doc: "IBM i: the queue manager library, if mqhk cannot determine it."},
 		{Name: "ha_cluster", Kind: schema.Bool, Default: false,
@@ -202,13 +219,14 @@ var language = []BlockType{{
 		{Name: "backup_queue_manager", Kind: schema.String,
 			Doc: "Member that runs BACKUP CFSTRUCT. If neither the group nor the task names one, no backup is planned."},
 		{Name: "spare_members", Kind: schema.Strings,
-			Doc: "Members that may be stopped without an alarm. Any other is critical while it is stopped, once mqhk has seen it running."},
+			Doc: "Members that may be stopped without an alarm. " +
+				"If any other member is stopped, and mqhk has seen that member running before, the finding is critical."},
 		zoneField,
 	},
 }, {
 	Name: "planned_stop", Parent: "`queue_manager` or `sharing_group`", repeats: true,
 	Doc: "A planned stop is a period in which the target may be stopped or unreachable without an alarm. " +
-		"If it is not back at the end, that is critical. A target may have several; see docs/guides/scheduling.md.",
+		"If the target is not running again when the period ends, that is critical. A target may have several planned stops; see docs/guides/scheduling.md.",
 	Fields: append([]schema.Field{
 		{Name: "timezone", Kind: schema.String, Doc: "Time zone of the period, as Area/City or `UTC` (default the target's `zone`, or else UTC with a warning)."},
 		{Name: "members", Kind: schema.Strings, Doc: "In a group, the members that may be stopped (default all)."},
@@ -218,7 +236,7 @@ var language = []BlockType{{
 	Doc: "A connection says how mqhk reaches a target. Its arguments depend on the kind. A z/OS target may have both `mqweb` and `zosmf`.",
 }, {
 	Name: "store", Labels: `"NAME"`, hasSettings: true,
-	Doc: "A store holds copies of segments. The copies contain message data, and are encrypted only if the store sets `encryption_identity`. " +
+	Doc: "A store contains copies of segments. The copies contain message data, and are encrypted only if the store sets `encryption_identity`. " +
 		"Each kind has further arguments.",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "s3", "external", "command"}, Doc: "Kind of store."},
@@ -234,7 +252,7 @@ var language = []BlockType{{
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
 		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `warning`, `resolved`, `summary` and `configuration` (default `critical` and `resolved`)."},
-		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). Problems of the agent itself are reported regardless of them."},
+		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). Problems of the agent itself are always sent."},
 		{Name: "remind", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(365 * day),
 			Doc: "A problem is sent again if it still exists after this time (default never)."},
 		{Name: "group_interval", Kind: schema.Duration, Default: 5 * time.Minute, Min: int64(time.Second), Max: int64(day), Doc: "Minimum time between two messages."},
@@ -290,8 +308,9 @@ var language = []BlockType{{
 	Fields: []schema.Field{
 		{Name: "version", Kind: schema.String, Required: true, Doc: "Version that the plugin reports."},
 		{Name: "protocol", Kind: schema.Int, Required: true, Min: 1, Max: 1000, Doc: "Version of the plugin protocol."},
-		{Name: "backs_up", Kind: schema.Bool, Doc: "The plugin declares that it takes backups, so the promise `backed-up` needs its runs."},
-		{Name: "reports_recovery", Kind: schema.Bool, Doc: "The plugin declares that it reports on recovery, so the promise `recoverable` needs its runs."},
+		{Name: "backs_up", Kind: schema.Bool, Doc: "The plugin declares that it takes backups. `mqhk status` then needs a recent run of the plugin as evidence for the promise `backed-up`."},
+		{Name: "reports_recovery", Kind: schema.Bool, Doc: "The plugin declares that it reports whether a recovery would work. " +
+			"`mqhk status` then needs a recent run of the plugin as evidence for the promise `recoverable`."},
 	},
 }, {
 	Name: "file", Labels: `"GOOS/GOARCH"`, Parent: "`plugin`", repeats: true,

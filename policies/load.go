@@ -22,7 +22,7 @@ type Checks struct {
 	// Cron validates a cron expression in a time zone. It may return a warning for a
 	// valid expression.
 	Cron func(expression, timezone string) (warning string, err error)
-	// Blackouts returns an error if the blackout windows of a schedule exclude all of its runs.
+	// Blackouts returns an error if the blackouts of a schedule exclude all of its runs.
 	Blackouts func(Schedule) error
 	// Plugins maps plugin names to the schemas of their config blocks. Connections and
 	// Stores do the same by kind.

@@ -56,7 +56,7 @@ type Task struct {
 	// UsesTranscripts lets a task for files match a transcript; see [Task.Matches].
 	UsesTranscripts bool
 	Limits          Limits
-	Schedule        *Schedule // if not nil, replaces the policy's schedule; it includes the policy's blackout windows
+	Schedule        *Schedule // if not nil, replaces the policy's schedule; it includes the policy's blackouts
 	Config          Settings  // plugin settings; decode with DecodeConfig
 	// Allow lists the only actions that the plugin may plan. It comes from the task's
 	// allow argument or, if there is none, from the plugin's default.

@@ -205,7 +205,7 @@ const noTimezoneHint = `using UTC; set timezone = "Area/City" or "UTC"`
 
 // readSchedule returns the schedule of parent, which is p or one of its tasks. It returns
 // nil if there is none, or if a task uses that of p unchanged. The result includes the
-// blackout windows of p, so that a change freeze covers every task.
+// blackouts of p, so that a change freeze covers every task.
 func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
 	b := parent.single("schedule")
 	mode := modeOf(parent, p.mode)
@@ -250,7 +250,7 @@ func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
 		}
 	}
 	for _, inner := range b.all("blackout") {
-		if window, ok := r.readWindow(inner, "blackout window"); ok {
+		if window, ok := r.readWindow(inner, "blackout"); ok {
 			window.zone = zone
 			s.Blackouts = append(s.Blackouts, window)
 		}

@@ -53,7 +53,7 @@ var (
 	// it, and mqhk does not copy to or from it.
 	ErrExternalStore = errors.New("the store is external: save and restore with the site's own backup tools")
 	// ErrNoStores is returned for store operations on a z/OS target.
-	ErrNoStores = errors.New("stores do not hold z/OS archive logs; DFSMShsm migrates and recalls them")
+	ErrNoStores = errors.New("stores do not take z/OS archive logs; DFSMShsm migrates and recalls them")
 	// ErrExists means that the segment to restore already exists.
 	ErrExists = errors.New("a segment with that name already exists")
 	// ErrNotLocal means that the queue manager may be running on another host, which
@@ -68,7 +68,7 @@ var (
 	ErrFileChanged = errors.New("the file has changed")
 	// ErrNotLogDir means that a directory is not, or is no longer, a queue
 	// manager's log directory.
-	ErrNotLogDir = errors.New("cannot verify that the directory holds the queue manager's log")
+	ErrNotLogDir = errors.New("cannot verify that the directory contains the queue manager's log")
 	// ErrFileInUse means that another process has a file open. Only Windows reports it.
 	ErrFileInUse = errors.New("MQ or another program has the file open, so it was left alone; the next run tries again")
 )

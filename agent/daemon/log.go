@@ -43,7 +43,7 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 		message = "run cancelled by a configuration change"
 		outcome = run.Skipped
 	case errors.Is(res.err, errBlackout):
-		message = "run skipped: blackout window"
+		message = "run skipped: blackout"
 		outcome = run.Skipped
 	case res.err != nil && ctx.Err() != nil:
 		level = slog.LevelWarn
@@ -58,7 +58,7 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 		message = "run failed"
 		outcome = run.Failed
 	case outcome == run.Skipped:
-		message = "run skipped: claimed by another run"
+		message = "run skipped: another run has taken it"
 	case outcome == run.Partial:
 		level = slog.LevelWarn
 		message = "run partially completed"

@@ -109,7 +109,7 @@ func (d *Daemon) makeUpDeadline(r ScheduledRun, m record.MakeUp) time.Time {
 		start = end
 	}
 	deadline := start.Add(settings.CatchUpWithin + lateTolerance)
-	// A blackout window postpones it, as it does a scheduled apply.
+	// A blackout postpones it, as it does a scheduled apply.
 	if end, _ := settings.AfterBlackout(deadline); end.After(deadline) {
 		return end.Add(settings.CatchUpWithin)
 	}

@@ -27,7 +27,7 @@ type TaskSchedule struct {
 	Mode     string        `json:"mode,omitempty"`
 	Jitter   string        `json:"jitter,omitempty"` // maximum delay added to each start
 	Warning  string        `json:"warning,omitempty"`
-	Runs     []UpcomingRun `json:"runs"` // those in a blackout window are one run, at its end
+	Runs     []UpcomingRun `json:"runs"` // those in a blackout are one run, at its end
 
 	Blackouts []string `json:"blackouts,omitempty"` // the windows that have not ended
 	Trigger   string   `json:"trigger,omitempty"`   // when the task also runs ahead of its schedule
@@ -37,7 +37,7 @@ type TaskSchedule struct {
 type UpcomingRun struct {
 	Key    string    `json:"key"`    // identifies the run: the wall-clock time for which it is scheduled
 	At     time.Time `json:"at"`     // when it is due, in the schedule's time zone
-	Starts time.Time `json:"starts"` // At plus the jitter, or the end of a blackout window
+	Starts time.Time `json:"starts"` // At plus the jitter, or the end of a blackout
 	Local  time.Time `json:"local"`  // Starts in this machine's time zone
 }
 

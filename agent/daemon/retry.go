@@ -153,8 +153,8 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 	}
 }
 
-// errBlackout means that a run must wait for the end of a blackout window.
-var errBlackout = errors.New("a blackout window has begun")
+// errBlackout means that a run must wait for the end of a blackout.
+var errBlackout = errors.New("a blackout has begun")
 
 func checkBlackout(settings policies.Schedule, now time.Time) error {
 	if window, inBlackout := settings.BlackoutAt(now); inBlackout {

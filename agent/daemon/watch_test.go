@@ -26,7 +26,7 @@ func fullFrom(timeOfDay string) func(context.Context, mq.Target) (int, error) {
 	}
 }
 
-// The disk keeps filling. Scheduled runs count for min_interval, and the blackout window applies.
+// The disk keeps filling. Scheduled runs count for min_interval, and the blackout applies.
 func TestSeveralAgentsRunATriggerOncePerInterval(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "0 2 * * *"`+triggerSettings+blackout("03:30", "04:20"))
 	runner := &fakeRunner{duration: time.Second}
@@ -132,7 +132,7 @@ func TestDefaultTriggerRunsOnlyWhenUsageGrows(t *testing.T) {
 	})
 }
 
-// Neither a run that takes hours nor a blackout window interrupts the watch.
+// Neither a run that takes hours nor a blackout interrupts the watch.
 func TestWatchContinues(t *testing.T) {
 	tasks := nightlyTasks(t, `cron = "10 0 * * *"`+applyInUTC+blackout("01:00", "03:00"))
 	runner := &fakeRunner{duration: 2 * time.Hour}

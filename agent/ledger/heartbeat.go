@@ -92,8 +92,9 @@ func (l *Ledger) Heartbeat(ctx context.Context, a Agent) error {
 }
 
 // excuseOutage keeps an outage of the ledger from counting against the agents. If the agent with
-// this ID has been running while nobody recorded a heartbeat, then nobody could. The heartbeats
-// move forward by that time, so that each agent has as long as usual to record its next one.
+// this ID has been running while no agent recorded a heartbeat, then the ledger was unavailable.
+// The heartbeats move forward by that time, so that each agent has as long as usual to record its
+// next one.
 func (w *writeTx) excuseOutage(id string) error {
 	var newest int64
 	err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(last_seen), 0) FROM agent WHERE EXISTS (SELECT 1 FROM agent WHERE id = ?)", id).Scan(&newest)

@@ -235,7 +235,7 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 	advice := "Correct the cause."
 	switch a.Code {
 	case finding.CopyDamaged:
-		advice = "Put back the copies from a backup of the store or, once no recovery needs them, give them up."
+		advice = "Put back the copies from a backup of the store. If there is no such backup, give up the copies once no recovery needs them."
 	case finding.SegmentMissing:
 		f.Object = "" // as in a run, whose finding is the same problem
 		f.CheckedBy = append(f.CheckedBy, Check{Kind: checkLog})

@@ -267,7 +267,7 @@ func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 		return finding.Finding{}, false
 	}
 	reason := fmt.Sprintf("at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
-	return d.Forecast(w.Target, reason).WithRemedy("Enlarge it, or let an apply run sooner: more often, or after a shorter blackout window."), true
+	return d.Forecast(w.Target, reason).WithRemedy("Enlarge the disk, or let an apply run sooner: schedule it more often, or shorten the blackout."), true
 }
 
 // maxStoreGrowthAge lets the growth of a store count until the next weekly apply.
@@ -328,14 +328,14 @@ func (e Evidence) watched() proof {
 	case len(e.Tasks) == 0:
 		return gapf(w.At, "no task matches the target").withRemedy(noTaskRemedy)
 	case w.At.IsZero():
-		return gapf(w.At, "the target has not been observed yet")
+		return gapf(w.At, "no run or watch has checked the target yet")
 	case !isFresh:
-		return unobservedf(w.At, "the target was last observed at %s", FormatTime(w.At))
+		return unobservedf(w.At, "the target was last checked at %s", FormatTime(w.At))
 	}
 	return proof{at: w.At}
 }
 
-const noTaskRemedy = `Correct the targets of the policy, add a policy for this target (mode "plan" only watches), or remove it from the configuration.`
+const noTaskRemedy = `Correct the targets of the policy, add a policy for this target (mode "plan" changes nothing), or remove it from the configuration.`
 
 func (e Evidence) running() proof { return e.watched() }
 
@@ -380,7 +380,7 @@ func (e Evidence) recoverable() proof {
 	case e.Watch.Standby:
 		return proof{}
 	case !slices.ContainsFunc(e.Tasks, reportsOnRecovery):
-		return gapf(time.Time{}, "no task watches the log of this target").withRemedy(noTaskRemedy)
+		return gapf(time.Time{}, "no task manages the log of this target").withRemedy(noTaskRemedy)
 	}
 	return e.eachPlugin(reportsOnRecovery, func(t TaskEvidence) proof {
 		switch t.Recoverability {
@@ -406,7 +406,7 @@ func (e Evidence) backedUp() proof {
 	return e.eachPlugin(checksBackups, func(t TaskEvidence) proof {
 		if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
 			return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
-				withRemedy(`The next apply saves them. Check that the task is in mode "apply", and whether a blackout window postpones it.`)
+				withRemedy(`The next apply saves the changes. Check that the task is in mode "apply", and whether a blackout postpones the apply.`)
 		}
 		return proof{at: t.At}
 	})

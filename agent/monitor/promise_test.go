@@ -71,10 +71,10 @@ func TestAssess(t *testing.T) {
 		"no task": {list(func(e *monitor.Evidence) { e.Tasks = nil }), "uuuun", ".*no task matches"},
 
 		"watched a night ago":       {list(age(26 * time.Hour)), "kkkkk", ""},
-		"watched too long ago":      {list(age(26*time.Hour + 1)), "uuukk", ".*last observed"},
-		"watched in the future":     {list(age(-26 * time.Hour)), "uuukk", ".*last observed"},
+		"watched too long ago":      {list(age(26*time.Hour + 1)), "uuukk", ".*last checked"},
+		"watched in the future":     {list(age(-26 * time.Hour)), "uuukk", ".*last checked"},
 		"an agent missed a watch":   {list(agent, age(2*time.Hour), failures(1)), "kkkkk", ""},
-		"an agent has stopped":      {list(agent, age(2*time.Hour+1)), "uuukk", ".*last observed"},
+		"an agent has stopped":      {list(agent, age(2*time.Hour+1)), "uuukk", ".*last checked"},
 		"the watch of a run failed": {list(failures(1)), "uuukk", "warning .*the last watch failed"},
 		"two watches failed":        {list(agent, failures(2)), "uuuuk", "warning .*the last watch failed"},
 		"six watches failed":        {list(agent, failures(6)), "uuuuk", "critical task-failed"},

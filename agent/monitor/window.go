@@ -82,7 +82,7 @@ func (w Window) String() string {
 	if w.HoldsFrom.IsZero() {
 		return fmt.Sprintf("%s (recovery window %s).", usable, length)
 	}
-	return fmt.Sprintf("%s. The whole recovery window of %s will hold from %s.", usable, length, formatMinute(w.HoldsFrom))
+	return fmt.Sprintf("%s. The recovery window of %s will be fully covered from %s.", usable, length, formatMinute(w.HoldsFrom))
 }
 
 func formatMinute(t time.Time) string { return roundUp(t, time.Minute).Format("2006-01-02 15:04 MST") }

@@ -74,7 +74,7 @@ type Run struct {
 	// Key identifies the scheduled run by its due time, and is empty for a manual run.
 	Key  string `json:"key,omitempty"`
 	Late bool   `json:"late,omitempty"` // the run catches up on a missed scheduled run
-	// Trigger says why the agent made a run that the schedule does not have: a filling disk, a dry run in a blackout window, a recheck or a make-up run.
+	// Trigger says why the agent made a run that the schedule does not have: a filling disk, a dry run in a blackout, a recheck or a make-up run.
 	Trigger string `json:"trigger,omitempty"`
 	// Skipped lists the tasks that another agent had locked or already run.
 	Skipped []Skipped `json:"skipped,omitempty"`
@@ -159,7 +159,7 @@ type Target struct {
 	Segments        []Segment         `json:"segments"`             // all log segments, oldest first
 	Objects         []Object          `json:"objects"`              // other items in the plan
 	Actions         []Action          `json:"actions"`              // in plan order
-	Findings        []finding.Finding `json:"findings"`             // problems and observations; see docs/reference/findings.md
+	Findings        []finding.Finding `json:"findings"`             // problems and remarks; see docs/reference/findings.md
 	Unanswered      []string          `json:"unanswered"`           // queries that got no response
 	Charts          []sdk.Chart       `json:"charts"`               // from the plugin
 	Gauges          []sdk.Gauge       `json:"gauges,omitempty"`     // the attributes of Objects that the plugin declares as measurements
@@ -208,9 +208,9 @@ type Recovery struct {
 type Window struct {
 	Seconds int64 `json:"seconds"` // length of the recovery window
 	// UsableSince is the time after which a backup must have been started. It is absent if that
-	// is unknown or the window cannot hold; a finding then says why.
+	// is unknown or the system removes log too early; a finding then says why.
 	UsableSince string `json:"usable_since,omitempty"`
-	// HoldsFrom is when UsableSince will be a whole window ago; absent if it already is.
+	// HoldsFrom is when the recovery window will be fully covered; absent if it already is.
 	HoldsFrom string `json:"holds_from,omitempty"`
 }
 

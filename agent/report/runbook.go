@@ -42,7 +42,7 @@ func (r Runbook) facts() []keyFigure {
 	if r.Group != "" {
 		point.Value = "ENDLRSN=" + r.RecoveryPoint.EndLRSN.String()
 	}
-	loss := keyFigure{Label: "Data-loss window", Value: "unknown", Note: "give the time of the disaster with --lost-at"}
+	loss := keyFigure{Label: "Data-loss period", Value: "unknown", Note: "give the time of the disaster with --lost-at"}
 	switch {
 	case r.RecoveryPoint.At.IsZero():
 		loss.Note = "the recovery point has no time"
@@ -91,7 +91,7 @@ func (r Runbook) eventTable() table {
 func (r Runbook) lanes() chart.Lanes {
 	l := chart.RecoveryPeriod(r.Window)
 	if r.Window.From.IsZero() {
-		l.Notes = append(l.Notes, "The times of the backups are unknown; the window starts when the last one ended.")
+		l.Notes = append(l.Notes, "The times of the backups are unknown; the period in the chart starts at the end of the last backup.")
 	}
 	return l
 }

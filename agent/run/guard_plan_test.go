@@ -227,7 +227,7 @@ var malformedPlans = []badPlan{
 	changeEachAction("an archive with a command", "must not have a command", func(a *sdk.Action) {
 		a.Kind, a.Store, a.Command = sdk.KindArchive, "vault", harmlessCommand
 	}),
-	{"a delete that contradicts its verdict", finding.ActionRefused, "own verdict retains", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
+	{"a delete that contradicts its verdict", finding.ActionRefused, "the plan itself keeps", func(_ context.Context, p *sdk.Plan, _ mq.Querier) {
 		for m := range p.Decision.Managers {
 			for i := range p.Decision.Managers[m].Verdicts {
 				p.Decision.Managers[m].Verdicts[i].Kind = recovery.Keep

@@ -71,7 +71,7 @@ func (j job) namedStore() string {
 	return ""
 }
 
-// documentStore returns the job's store, or "" if that cannot hold documents.
+// documentStore returns the job's store, or "" if that cannot store documents.
 func (r *runner) documentStore(j job) string {
 	if settings, ok := r.Stores[j.namedStore()]; ok && settings.Kind != externalStore {
 		return j.namedStore()

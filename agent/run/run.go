@@ -205,7 +205,7 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 		}
 		if previous := res.job.lease.TakenFrom; previous != "" {
 			f := finding.ForTarget(res.record.Name, finding.PreviousRunUnfinished, "the previous run (%s) did not end normally", previous)
-			if r.Key != "" && r.Ledger.IsShared() { // one takeover needs nobody
+			if r.Key != "" && r.Ledger.IsShared() { // a single takeover needs no operator
 				f.Severity = finding.Info
 			}
 			res.record.Findings = append(res.record.Findings, f)

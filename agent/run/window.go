@@ -158,7 +158,7 @@ func (j job) withWindowRemedy(deferred []finding.Finding, segments []record.Segm
 	f.Message += fmt.Sprintf("; to free %s, shorten %s in that policy (%s)",
 		gain, strings.Join(w.settingsAbove(j.window()), " and "), w.Policy.At.File)
 	deferred = slices.Clone(deferred)
-	deferred[i] = f.WithRemedy("No action needed, unless the disk is full. A shorter window gives up the older backups; see docs/disk-full.md#shorten-the-recovery-window.")
+	deferred[i] = f.WithRemedy("No action needed, unless the disk is full. A shorter recovery window gives up the older backups; see docs/disk-full.md#shorten-the-recovery-window.")
 	return deferred
 }
 

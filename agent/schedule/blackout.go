@@ -9,7 +9,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// CheckBlackouts returns an error if every run of s is in a recurring blackout window. It
+// CheckBlackouts returns an error if every run of s is in a recurring blackout. It
 // ignores an invalid cron expression or time zone.
 func CheckBlackouts(s policies.Schedule) error {
 	s.Blackouts = slices.DeleteFunc(slices.Clone(s.Blackouts), func(b policies.Blackout) bool { return !b.Recurs() })
@@ -36,5 +36,5 @@ func CheckBlackouts(s policies.Schedule) error {
 	if !window.Recurs() {
 		return nil
 	}
-	return fmt.Errorf("every run of cron = %q is in a blackout window, such as %s; change cron or the window", s.Cron, window)
+	return fmt.Errorf("every run of cron = %q is in a blackout, such as %s; change cron or the blackout", s.Cron, window)
 }

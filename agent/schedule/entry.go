@@ -15,7 +15,7 @@ import (
 type Entry struct {
 	Name     string // see [Name]; also seeds the jitter
 	Schedule Schedule
-	Settings policies.Schedule // its jitter, blackout windows, timeout and limit for catching up
+	Settings policies.Schedule // its jitter, blackouts, timeout and limit for catching up
 	// Last is the time of the last occurrence that is known to have been run or skipped.
 	// Occurrences between Last and now count as missed. If Last is zero, no occurrence
 	// counts as missed.
@@ -43,12 +43,12 @@ func NewEntry(policy policies.Policy, task policies.Task) (Entry, error) {
 type Due struct {
 	Entry      string // name of the entry
 	Occurrence Occurrence
-	Start      time.Time // Occurrence.At plus jitter, or the end of a blackout window
-	Postponed  bool      // by a blackout window
+	Start      time.Time // Occurrence.At plus jitter, or the end of a blackout
+	Postponed  bool      // by a blackout
 }
 
 // due returns the run for an occurrence. Its start is delayed by the jitter, which ends before
-// the next occurrence so that runs stay in order, and then to the end of a blackout window.
+// the next occurrence so that runs stay in order, and then to the end of a blackout.
 func (e Entry) due(occurrence Occurrence) Due {
 	maxDelay := e.Settings.Jitter
 	if maxDelay > 0 {
@@ -62,7 +62,7 @@ func (e Entry) due(occurrence Occurrence) Due {
 }
 
 // Upcoming returns, in order, up to count runs that start at or after t. Because of jitter or a
-// blackout window, the scheduled time of the first may be before t. The runs that one window
+// blackout, the scheduled time of the first may be before t. The runs that one blackout
 // postpones count as one.
 func (e Entry) Upcoming(t time.Time, count int) []Due {
 	var list []Due

@@ -20,7 +20,7 @@ type entryState struct {
 	next    *Due      // the next run, or nil if there is none
 	history runHistory
 	// released is when the settings last changed while a run was postponed. If that has removed
-	// the blackout window, the run is not late.
+	// the blackout, the run is not late.
 	released time.Time
 }
 

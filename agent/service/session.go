@@ -342,7 +342,7 @@ func (s *Session) WarnUnmatchedTargets() {
 		}
 	}
 	if withoutLog := slices.DeleteFunc(slices.Clone(unmatched), func(t mq.Target) bool { return !s.hasTaskFor(t) }); len(withoutLog) > 0 {
-		s.Log.Warn("no task of the selected policies watches the log", "target", mq.JoinTargets(withoutLog))
+		s.Log.Warn("no task of the selected policies manages the log", "target", mq.JoinTargets(withoutLog))
 	}
 	unmatched = slices.DeleteFunc(unmatched, s.hasTaskFor)
 	if len(unmatched) > 0 {

@@ -43,7 +43,7 @@ func storeSchemas() map[string]schema.Schema {
 	library := schema.Field{
 		Name: "library",
 		Kind: schema.String,
-		Doc:  "IBM i: library that holds a save file while it is downloaded. Required to archive receivers.",
+		Doc:  "IBM i: library in which mqhk keeps a save file while it downloads that file. Required to archive receivers.",
 	}
 	identity := schema.Field{Name: "encryption_identity", Kind: schema.String, Secret: true,
 		Doc: "Encrypt copies with age and authenticate their manifests: secret keys from `age-keygen`, one per line. New copies are encrypted to the first; the others decrypt older copies."}

@@ -273,7 +273,7 @@ var (
 	// store.
 	ErrIrregularFile = errors.New("not a regular file or directory")
 	// ErrExternal is returned by the methods of an [External] store.
-	ErrExternal = errors.New("an external store holds no copies; the site saves the segments itself")
+	ErrExternal = errors.New("an external store contains no copies; the site saves the segments itself")
 	// ErrRemoveUnsupported reports that the user's archive product, not mqhk, decides
 	// when copies are removed.
 	ErrRemoveUnsupported = errors.New("copies in this store are removed by the site's archive product, not by mqhk")

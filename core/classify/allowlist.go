@@ -120,9 +120,9 @@ var clWrappers = []string{
 
 // clRefused lists known commands that are refused, with the reason.
 var clRefused = map[string]string{
-	"DSPJRN":    "journal entries hold message bodies",
-	"RCVJRNE":   "journal entries hold message bodies",
-	"RTVJRNE":   "journal entries hold message bodies",
+	"DSPJRN":    "journal entries contain message bodies",
+	"RCVJRNE":   "journal entries contain message bodies",
+	"RTVJRNE":   "journal entries contain message bodies",
 	"DSPMQMMSG": "it shows message bodies",
 	"WRKMQMMSG": "it shows message bodies",
 	"DSPPFM":    "it shows the contents of a file, including save files",

@@ -11,7 +11,7 @@ const (
 
 var fileCatalog = []Entry{
 	{Code: NewProbe, Severity: Warning, BlocksDeletion: false,
-		Meaning: "MQ has written an FDC file with a probe ID that no older file of that user has.",
+		Meaning: "MQ has written an FDC file with a new probe ID. No older FDC file of the same operating system user has that probe ID.",
 		Remedy:  "Read the file and the error log of that time, and search IBM Support for the probe ID."},
 	{Code: FDCBurst, Severity: Warning, BlocksDeletion: false,
 		Meaning: "MQ is writing far more FDC data than usual.",
@@ -26,8 +26,10 @@ var fileCatalog = []Entry{
 		Meaning: "A queue file is large, the dead-letter queue has messages, or an event or statistics queue is full.",
 		Remedy:  "Have an application read the queue, or limit it with CAPEXPRY or MAXFSIZE. mqhk never deletes messages."},
 	{Code: BackupIncomplete, Severity: Warning, BlocksDeletion: false,
-		Traits:  IsFact | IsGap | IsAboutRequest | LeavesWorkUnlessInfo,
-		Breaks:  PromiseBackedUp,
-		Meaning: "The configuration could not be read completely, so it was not saved, or is saved without the file that the message names. Earlier versions remain.",
-		Remedy:  "Correct the cause in the message. The dump needs a running command server and the authority to display all objects."},
+		Traits: IsFact | IsGap | IsAboutRequest | LeavesWorkUnlessInfo,
+		Breaks: PromiseBackedUp,
+		Meaning: "mqhk could not read the queue manager's whole configuration. " +
+			"Either it has saved no new configuration backup, or the new backup lacks the file that the message names. " +
+			"The earlier versions are still there.",
+		Remedy: "Correct the cause in the message. The dump needs a running command server and the authority to display all objects."},
 }

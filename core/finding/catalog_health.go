@@ -20,43 +20,56 @@ const (
 
 var healthCatalog = []Entry{
 	{Code: TaskFailed, Severity: Critical, BlocksDeletion: false,
-		Traits:  IsAboutAttempt | IsAboutRequest | DependsOnMembers,
-		Meaning: "A task, a notification, or an archive verify, restore or prune ended with an error, or the watch of a target failed six times in a row. It is a warning while a run is stuck on a host or a store.",
-		Remedy:  "Correct the cause in the message and run it again. `mqhk target check {target}` tests the connection."},
+		Traits: IsAboutAttempt | IsAboutRequest | DependsOnMembers,
+		Meaning: "A task ended with an error, a notification could not be sent, or `mqhk archive verify`, `restore` or `prune` failed. " +
+			"The finding is also reported when the watch of a target has failed six times in a row.\n\n" +
+			"While a run makes no progress on a host or a store, the finding is a warning.",
+		Remedy: "Correct the cause in the message and run it again. `mqhk target check {target}` tests the connection."},
 	{Code: ActionFailed, Severity: Critical, BlocksDeletion: false,
 		Traits: OnlyInApply | IsAboutAttempt | LeavesWorkUnlessInfo,
 		Explains: []Effects{
 			when(warningOfSameObject, BackupUnusable),
 			when(lessSevere, ActionFailed), // the actions that were skipped
 		},
-		Meaning: "An action failed or its outcome is unknown. It is a warning if the action was only skipped.",
-		Remedy:  "Correct the cause in the message and apply again. `mqhk history --target {target}` lists the runs, whose reports show every action."},
+		Meaning: "An action of an apply, such as a deletion or an MQ command, has failed, or mqhk does not know whether it succeeded. " +
+			"If the action was only skipped, the finding is a warning.",
+		Remedy: "Correct the cause in the message and apply again. `mqhk history --target {target}` lists the runs, whose reports show every action."},
 	{Code: RunOverdue, Severity: Critical, BlocksDeletion: false,
-		Meaning: "A scheduled run has not finished within the schedule's timeout, or the last success is older than --max-age.",
-		Remedy:  "Check that the agent or the cron job is running, and read its log."},
+		Meaning: "A scheduled run has not finished within the schedule's `timeout`. " +
+			"Or you have given `mqhk status` the flag `--max-age`, and the task's last successful run is older than that.",
+		Remedy: "Check that the agent or the cron job is running, and read its log."},
 	{Code: NoEvidence, Severity: Warning, BlocksDeletion: false,
-		Meaning: "The evidence for a promise (watched, running, room, recoverable or backed up) is missing or too old. The object is the promise.",
-		Remedy:  "Run `mqhk run --target {target}`, which changes nothing, and check that the agent or the cron job is running."},
+		Meaning: "`mqhk status` says that a target is ok only if it has recent evidence for five promises: `watched`, `running`, `room`, `recoverable` and `backed-up`. " +
+			"The evidence for one promise is missing or too old, so there may be a problem that mqhk cannot see. " +
+			"The object of the finding names the promise.",
+		Remedy: "Run `mqhk run --target {target}`, which changes nothing, and check that the agent or the cron job is running."},
 	{Code: AgentLost, Severity: Critical, BlocksDeletion: false,
 		Breaks:   PromiseWatched,
 		Explains: []Effects{when(always, RunOverdue)},
-		Meaning: "An agent has recorded no heartbeat for two minutes, because it was killed, hangs or cannot reach the ledger. This is a warning while other agents look after all its targets. " +
-			"With a shared ledger, an agent that was stopped in good order counts too, if it has left a target without an agent for two minutes.",
+		Meaning: "An agent has recorded no heartbeat in the ledger for two minutes. It was killed, hangs, or cannot reach the ledger. " +
+			"While other agents look after all the targets of the lost agent, the finding is a warning.\n\n" +
+			"If agents share a ledger, mqhk also reports an agent that you have stopped normally, once one of its targets has been without an agent for two minutes.",
 		Remedy: "Read the log of that agent, and restart it. If it is gone for good, run `mqhk agent retire HOST`."},
 	{Code: LedgerUnavailable, Severity: Critical, BlocksDeletion: true,
 		Meaning: "The ledger's database does not respond, or refuses mqhk. That does not mean that the ledger is damaged.",
-		Remedy:  "Check the database server and the connection to it or, with SQLite, which process has locked the file. Nothing is deleted meanwhile, and running agents continue by themselves when it is back."},
+		Remedy: "With PostgreSQL, check the database server and the connection to it. With SQLite, find out which process has locked the file. " +
+			"Nothing is deleted meanwhile, and running agents continue by themselves when the ledger is back."},
 	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
-		Meaning: "An agent could not reload its configuration. It continues the previous schedules.",
-		Remedy:  "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},
+		Meaning: "The configuration files have changed, and an agent could not load them. " +
+			"The agent keeps to its previous schedules, but deletes nothing until the errors are corrected.",
+		Remedy: "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},
 	{Code: ConfigDiffers, Severity: Warning, BlocksDeletion: false,
-		Meaning: "Running agents have had different retention rules for a target for over ten minutes. One can delete log that another keeps.",
-		Remedy:  "Give all these hosts the same policy files. The agents then reload them."},
+		Meaning: "For more than ten minutes, running agents have had different settings for keeping the log of one target, such as different recovery windows. " +
+			"Each agent obeys only its own settings, so one agent can delete log that another agent is meant to keep.",
+		Remedy: "Give all these hosts the same policy files. The agents then reload them."},
 	{Code: ScriptAlarm, Severity: Warning, BlocksDeletion: false,
-		Meaning: "A script has exited with 1 (warning) or 2 (critical). The message has its text, and the object is the task and the queue manager.",
-		Remedy:  "Correct what the script reports. The finding ends when the script next exits with 0."},
+		Meaning: "One of your scripts has exited with 1 (warning) or 2 (critical). The message is the text that the script printed. " +
+			"The object of the finding names the task and the queue manager.",
+		Remedy: "Correct what the script reports. The finding ends when the script next exits with 0."},
 	{Code: ScriptUnknown, Severity: Warning, BlocksDeletion: false,
-		Traits:  IsGap | IsAboutRequest,
-		Meaning: "A script has exited with 3 (unknown), one of its queries got no answer, it has not reached MQ, its standard error shows a failure, or its output was cut. The commands that it proposed do not count.",
-		Remedy:  "Correct the cause in the message, and run `mqhk run --target {target}`."},
+		Traits: IsGap | IsAboutRequest,
+		Meaning: "mqhk cannot rely on the result of one of your scripts, and runs none of the commands that the script proposed.\n\n" +
+			"The message gives the cause. The script has exited with 3 (unknown), one of its queries got no answer, or it did not reach MQ. " +
+			"Or its standard error shows a failure, or its output was cut off.",
+		Remedy: "Correct the cause in the message, and run `mqhk run --target {target}`."},
 }

@@ -13,7 +13,7 @@ const (
 
 var dataSetCatalog = []Entry{
 	{Code: DataSetFilling, Severity: Info,
-		Meaning: "A shared message data set is at least 80% full or will expand within a week, and it can expand.",
+		Meaning: "A shared message data set is at least 80% full, or will need to expand within a week. The data set is able to expand.",
 		Remedy:  "No action needed. To avoid an expansion under load, fill and drain a queue before the peak."},
 	{Code: DataSetCapacityLow, Severity: Warning,
 		Meaning: "A shared message data set has few extents left, or cannot grow as far as it will need to.",
@@ -24,10 +24,11 @@ var dataSetCatalog = []Entry{
 			when(sameStep, ExpansionFailed),
 			when(warningOfSameObject, StructureError, DataSetExpanded),
 		},
-		Meaning: "A shared message data set is full, or must expand and cannot. Puts of large messages fail (2192). This is a warning once it has drained.",
-		Remedy:  "Drain its queues, and remove whatever prevents expansion."},
+		Meaning: "A shared message data set is full, or must expand and cannot. Puts of large messages fail with reason code 2192. " +
+			"Once the data set has room again, the finding is a warning.",
+		Remedy: "Drain its queues, and remove whatever prevents expansion."},
 	{Code: DataSetExpanded, Severity: Warning,
-		Meaning: "A shared message data set has expanded. Puts can fail meanwhile, and the space is never released.",
+		Meaning: "A shared message data set has expanded. Puts can fail during an expansion, and the data set never shrinks again.",
 		Remedy:  "Find out what filled it, such as a stopped consumer."},
 	{Code: ExpansionFailed, Severity: Critical,
 		Traits:   IsFact,
@@ -39,6 +40,7 @@ var dataSetCatalog = []Entry{
 		Meaning: "A member cannot use a shared message data set, so its backups of the structure fail.",
 		Remedy:  "Remove the cause (see CSQE222E), then issue START SMDSCONN or RESET SMDS."},
 	{Code: BuffersMisconfigured, Severity: Warning,
-		Meaning: "Requests waited for the buffers of a shared message data set, or the buffers use too much storage. Waits are info unless more than 1% of the requests waited.",
-		Remedy:  "Change DSBUFS with ALTER SMDS."},
+		Meaning: "A shared message data set has too few or too many buffers: requests had to wait for a buffer, or the buffers use too much storage. " +
+			"If at most 1% of the requests had to wait, the finding about the waits is only info.",
+		Remedy: "Change DSBUFS with ALTER SMDS."},
 }

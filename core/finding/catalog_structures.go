@@ -29,13 +29,15 @@ var structureCatalog = []Entry{
 	{Code: StructureError, Severity: Warning,
 		Traits:   IsFact,
 		Explains: []Effects{when(messageOfSameStructure, StructureError)},
-		Meaning:  "A structure is nearly full, a member cannot reach it or Db2, or a message or status reports an error in it or in a shared message data set.",
-		Remedy:   "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
+		Meaning: "A CF structure is nearly full, or a member cannot reach the structure or Db2. " +
+			"The finding is also used if an MQ message or status reports an error in a structure or in a shared message data set.",
+		Remedy: "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},
 	{Code: RecoverWouldFail, Severity: Critical,
 		Traits:   PreventsRecovery | IsFact,
 		Explains: []Effects{when(sameObject, GuaranteeViolated)},
-		Meaning:  "RECOVER CFSTRUCT would fail, because something that it needs is missing. The code is also used if a task says that another recovery would fail, and no other finding says why.",
-		Remedy:   "Fix the cause and back up the structure now. A new backup does not need the older logs."},
+		Meaning: "RECOVER CFSTRUCT would fail, because something that it needs is missing, such as an archive log.\n\n" +
+			"mqhk also uses this code if a task reports that some other recovery would fail, and no other finding gives the reason.",
+		Remedy: "Fix the cause and back up the structure now. A new backup does not need the older logs."},
 	{Code: RecoverabilityUnknown, Severity: Warning,
 		Traits:  IsFact | IsGap,
 		Meaning: "Something that RECOVER CFSTRUCT needs could not be checked.",
@@ -47,35 +49,42 @@ var structureCatalog = []Entry{
 		Remedy:  "Back it up: apply the cfbackup task, or issue `BACKUP CFSTRUCT({object})`."},
 	{Code: BackupLate, Severity: Warning,
 		Breaks: PromiseBackedUp,
-		Meaning: "The last backup of a structure, or the last noted backup of a member's page sets, is older than twice the interval. " +
-			"For a structure, this is critical after a day (CSQE041E).",
+		Meaning: "The last backup of a CF structure is older than twice the backup interval. " +
+			"When that backup is more than a day old, the finding is critical; MQ itself then issues CSQE041E.\n\n" +
+			"The finding is also reported if the last noted backup of a member's page sets is older than twice the interval between page set backups.",
 		Remedy: "Check that the cfbackup task is in mode apply, that its scheduled runs take place, and that their backups succeed. " +
 			"If your own job takes the backups, check that job and the task's interval."},
 	{Code: BackupFailed, Severity: Warning,
 		Traits:  IsFact,
-		Meaning: "A backup failed (CSQE106E). The previous one remains valid.",
+		Meaning: "The backup of a CF structure has failed (CSQE106E). The previous backup of the structure remains valid.",
 		Remedy:  "Correct the cause, then back up the structure again."},
 	{Code: BackupStuck, Severity: Critical,
 		Explains: []Effects{when(sameObject, ActionFailed, BackupUnusable, BackupLate)},
-		Meaning:  "A structure has been in use for twice backup_timeout, which blocks its backups and recoveries (CSQE101I, APAR PH63327).",
-		Remedy:   "If no backup is still writing log records, find the holder with `D GRS,RES=(SYSZCSQE,*)` and restart that queue manager."},
+		Meaning: "A CF structure has been in use by a backup or a recovery for twice as long as `backup_timeout`. " +
+			"Meanwhile, no other backup or recovery of the structure can start (CSQE101I, APAR PH63327).",
+		Remedy: "If no backup is still writing log records, find the holder with `D GRS,RES=(SYSZCSQE,*)` and restart that queue manager."},
 	{Code: BackupBlocked, Severity: Warning,
 		Traits:  LeavesWorkUnlessInfo,
 		Meaning: "A recoverable structure cannot be backed up in this run.",
-		Remedy:  "Remove the obstacle that the finding names."},
+		Remedy:  "Correct the cause that the message names."},
 	{Code: BackupMayNotFit, Severity: Warning,
-		Meaning: "A backup may exceed the free active log space, and stall its member until logs are offloaded (CSQJ111A). " +
-			"mqhk takes it, because no application is connected to that member, or because exceed_active_logs is set.",
+		Meaning: "The backup of a CF structure may be larger than the free space in the member's active logs. " +
+			"The member would then stall until its logs are offloaded (CSQJ111A). " +
+			"mqhk takes the backup anyway, because no application is connected to that member, or because the task sets `exceed_active_logs`.",
 		Remedy: "Let the queues drain first, or add active logs (DEFINE LOG)."},
 	{Code: NoBackupMember, Severity: Critical,
 		Traits:   LeavesWork,
 		Explains: []Effects{when(aboutStructure, BackupBlocked, BackupLate)},
-		Meaning:  "No member is configured and able to back up the structures. This is no finding while the site's own backups are on time.",
-		Remedy:   "Set backup_queue_manager or fallback_queue_managers, or make the configured member available."},
+		Meaning: "mqhk has no member on which it can back up the CF structures. " +
+			"Either no backup member is configured, or no configured member is able to take a backup. " +
+			"mqhk does not report this finding while your own jobs back up the structures on time.",
+		Remedy: "Set backup_queue_manager or fallback_queue_managers, or make the configured member available."},
 	{Code: FallbackMemberUsed, Severity: Warning,
-		Meaning: "A fallback member takes the backups, so they share the log with its applications.",
-		Remedy:  "Make the backup member available again."},
+		Meaning: "The backup member cannot take the structure backups, so a fallback member takes them. " +
+			"The backups now use the same log as the applications on the fallback member.",
+		Remedy: "Make the backup member available again."},
 	{Code: RecoverySetIncomplete, Severity: Warning,
-		Meaning: "A recovery set for another site lacks a backup or a log. For a set that was already shipped, this is critical.",
-		Remedy:  "Make the structure or member available, and create the set again."},
+		Meaning: "A recovery set is the backups and archive logs that an alternative site needs. This recovery set lacks a backup or a log. " +
+			"If the set has already been shipped, the finding is critical.",
+		Remedy: "Make the structure or member available, and create the set again."},
 }

@@ -59,7 +59,7 @@ func ParseSeverity(word string) (Severity, error) {
 // Code identifies a kind of finding, such as "media-point-not-moving".
 type Code string
 
-// Finding is a problem or observation to report to the operator. Programs read its fields;
+// Finding is a problem or remark to report to the operator. Programs read its fields;
 // only people read Message and Remedy.
 type Finding struct {
 	Code           Code        `json:"code"`                      // see docs/reference/findings.md
@@ -120,7 +120,7 @@ const Rollback = "rollback"
 // PageSets is the object of a finding about the page set backups of a z/OS target.
 const PageSets = "page sets"
 
-// IsWindowAtRisk reports whether f says that a recovery window cannot hold.
+// IsWindowAtRisk reports whether f says that the system will not keep the log for a whole recovery window.
 func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
 
 // IsLossWithin reports whether f says that a backup inside a recovery window of this length has lost log.

@@ -48,6 +48,6 @@ func KeepingNotes(notes []agentstate.Note) []agentstate.Note {
 // HoldForNote reports that it is unknown which segments a note requires, and returns a hold
 // from position 1, which precedes every segment.
 func (o *Observer) HoldForNote(n agentstate.Note, reason string) recovery.RequiredRange {
-	o.Report(finding.New(finding.NotePositionUnknown, "%s %s: the whole log is held", n, reason).About("note " + n.ID))
+	o.Report(finding.New(finding.NotePositionUnknown, "%s %s: the whole log is kept", n, reason).About("note " + n.ID))
 	return recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}
 }

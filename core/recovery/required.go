@@ -88,7 +88,7 @@ func (d *decider) adviseOnNotes(i int) {
 	}
 }
 
-const imagesRemedy = "Do not restore them if the disk is short of space: only media recovery needs them, and new images end that. " +
+const imagesRemedy = "Do not restore the segments if the disk is short of space: only media recovery needs them, and after new images it no longer does. " +
 	"Keep the queue manager running and, when the queued messages fit in the log, run `{images}`. " +
 	"If an object is damaged before then, see docs/will-not-start.md."
 

@@ -162,11 +162,11 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {
 	switch {
 	case inv.IsCircular():
 		return "the log is circular, so no backup can be rolled forward",
-			"Convert it to a linear log (migmqlog), or give this queue manager a policy without a window."
+			"Convert the log to a linear log (migmqlog), or give this queue manager a policy without a recovery window."
 	case inv.Remover == ByManager:
 		return "the queue manager removes extents itself (LogManagement=Automatic, or a replicated log)",
 			"Set LogManagement=Manual in qm.ini, or LogManagement=Archive and give the task a store; then restart the queue manager. " +
-				"Native HA has no such setting, so give it a policy without a window."
+				"Native HA has no such setting, so give it a policy without a recovery window."
 	case inv.Remover == ByManagerOnceArchived && !rule.HasStore:
 		return "the queue manager removes extents once they are archived (LogManagement=Archive), and the task has no store to which it can copy them",
 			"Give the task a store that is not external, and let it archive. Or set LogManagement=Manual in qm.ini and restart the queue manager."
@@ -182,7 +182,7 @@ func (d *decider) checkWindow() {
 		return
 	}
 	if why, remedy := d.windowObstacle(d.rule); why != "" {
-		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "the recovery window of %s cannot hold: %s", humanize.Duration(window), why).
+		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered: %s", humanize.Duration(window), why).
 			About(finding.RecoveryWindow).WithRemedy("%s", remedy)
 		if d.rule.RecoveryWindow == 0 { // min_age may be meant only as a delay
 			f.Severity = finding.Info
@@ -301,7 +301,7 @@ func (d *decider) newWindowRange(kind VerdictKind, reason string, window time.Du
 	}
 	text := fmt.Sprintf("needed for the backups of the last %s", humanize.Duration(window))
 	if _, known := d.Backups.windowStart(window); !known {
-		text = "may be " + text + "; no run is known to be that old"
+		text = "may be " + text + "; mqhk has no run from the start of that time"
 	}
 	return windowRange{d.Backups.keptFrom(window), Verdict{kind, reason, text}}
 }

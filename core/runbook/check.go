@@ -93,7 +93,7 @@ func (b *builder) membersWithLog() []*member {
 	return slices.DeleteFunc(slices.Clone(b.members), func(m *member) bool { return !m.last.End.Known() })
 }
 
-// findPoint sets the recovery point and the data-loss window.
+// findPoint sets the recovery point and the data-loss period.
 func (b *builder) findPoint() {
 	members := b.membersWithLog()
 	if len(members) == 0 {
@@ -133,7 +133,7 @@ func (b *builder) findPoint() {
 	b.book.Window.To = point.At
 	b.book.DataLoss = &Loss{}
 	if point.At.IsZero() {
-		b.unchecked("The print has no time for the end of the log, so the data-loss window is unknown.")
+		b.unchecked("The print has no time for the end of the log, so the data-loss period is unknown.")
 		return
 	}
 	b.book.DataLoss.DiscardedSeconds = latest.Sub(point.At).Seconds()

@@ -68,7 +68,7 @@ type Event struct {
 	At   time.Time `json:"at"`
 }
 
-// Loss is the data-loss window, which starts at the recovery point.
+// Loss is the data-loss period, which starts at the recovery point.
 type Loss struct {
 	// DiscardedSeconds ends at the latest end of log in the recovery set. It is 0 for a
 	// single queue manager.

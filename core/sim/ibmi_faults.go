@@ -21,7 +21,7 @@ func ibmiFaults() []FaultKind {
 		{"lose-receiver", []string{"RECEIVER"}, "a receiver is deleted even if it is needed (AMQ7432 when it is read)", onReceiver(loseReceiver)},
 		{"flip-byte", []string{"RECEIVER", "OFFSET"}, "one byte of a receiver's file is corrupted on disk", onReceiver(flipReceiverByte)},
 		{"damage-receiver", []string{"RECEIVER"}, "the system marks a receiver as damaged (CPF8136)", onReceiver(damageReceiver)},
-		{"lock", []string{"RECEIVER", "[JOB]"}, "a job holds a lock on a receiver, such as a save or a reader of the journal", onReceiver(lockReceiver)},
+		{"lock", []string{"RECEIVER", "[JOB]"}, "a job has a lock on a receiver, such as a save or a reader of the journal", onReceiver(lockReceiver)},
 		{"unlock", []string{"RECEIVER", "[JOB]"}, "the job releases the lock", onReceiver(unlockReceiver)},
 		{"remote", []string{"STATE", "[ENTRIES]"}, "remote journals become active or inactive and lag by ENTRIES entries", onIBMi(setRemoteJournals)},
 		{"exit-veto", []string{"on|off"}, "an exit program rejects every receiver deletion", onIBMi(setExitVeto)},

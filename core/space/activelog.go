@@ -36,7 +36,7 @@ func (w LogWrite) RollbackRisk(unit string, held int) string {
 	if needed <= float64(w.Extents) {
 		return ""
 	}
-	return fmt.Sprintf("MQ could roll back the %s: it holds up to %s of the active log, and the images would write up to %s more; "+
+	return fmt.Sprintf("MQ could roll back the %s: it spans up to %s of the active log, and the images would write up to %s more; "+
 		"together they need %.0f primary and secondary files, and there are %d",
 		unit, humanize.BytesUp(int64(held)*w.ExtentBytes), humanize.BytesUp(w.Bytes), needed, w.Extents)
 }

@@ -351,7 +351,7 @@ func (i Images) activeLogObjection(disk Disk) string {
 		return fmt.Sprintf("MQ rolled back a unit of work during the last images; mqhk tries again when applications have logged %s",
 			humanize.BytesUp(minNewLogFactor*i.Bytes))
 	case i.HasFailed && i.LargestQueue >= log.Size && !i.hasEnoughNewLog():
-		return fmt.Sprintf("the last attempt failed; one queue has up to %s, and the primary and secondary files hold %s",
+		return fmt.Sprintf("the last attempt failed; one queue has up to %s, and the primary and secondary files have room for %s",
 			humanize.BytesUp(i.LargestQueue), humanize.Bytes(log.Size))
 	}
 	return ""

@@ -90,7 +90,7 @@ func (p *parser) warnIgnoredGroupBlocks() {
 		case first[key] == nil:
 			first[key] = b
 		case !sameResponse(first[key], b):
-			p.warn(p.headerLines[i], "this query has a different response above, and plans use only that one")
+			p.warn(p.headerLines[i], "this query has a different response above, and plans use only the response above")
 		}
 	}
 }

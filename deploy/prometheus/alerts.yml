@@ -45,7 +45,8 @@ groups:
           summary: mqhk has a critical finding about {{ or $labels.target "the agent" }}.
           description: Run "mqhk status" on {{ $labels.instance }} to see the finding and its remedy.
 
-      # A target has left the configuration, is no longer watched, or may not be recoverable.
+      # mqhk lacks recent evidence that a target is healthy. For example, the target has left
+      # the configuration, the watch no longer checks it, or it may not be recoverable.
       - alert: MqhkNoEvidence
         expr: sum without (task, code) (mqhk_findings{code="no-evidence"}) > 0
         for: 15m

@@ -33,7 +33,7 @@ func (p Plugin) Describe() sdk.Description {
 	return sdk.Description{
 		Name:    Name,
 		Version: p.Version,
-		Doc: "Archives and prunes log extents on Multiplatforms, and archive logs of " +
+		Doc: "Archives and deletes log extents on Multiplatforms, and archive logs of " +
 			"z/OS queue-sharing groups, that are no longer needed for recovery.",
 		Platforms: []mq.Platform{mq.Multiplatforms, mq.ZOS},
 		Languages: []mq.Language{

@@ -86,7 +86,7 @@ func TestDeletesPrecedeImages(t *testing.T) {
 		t.Errorf("%s is %s, %v", imageAction.Command.Text, class, err)
 	}
 	const reason = "advances the media recovery point, which is 26 extents behind the current extent (S0000104.LOG); " +
-		"writes up to 48.1 MiB (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12)"
+		"writes up to 48.1 MiB (estimate); 2 queues have messages: ORDERS.PARKED (depth 61000), ORDERS.IN (depth 12)"
 	if imageAction.Reason != reason {
 		t.Errorf("\n got %s\nwant %s", imageAction.Reason, reason)
 	}
@@ -153,7 +153,7 @@ func TestImagesSkipped(t *testing.T) {
 			finding.ImagesNotRecorded, "MQ could roll back the unit of work"},
 		{"the log is replicated", mustReplace(t, mustReplace(t, text, "LOGTYPE(LINEAR)", "LOGTYPE(REPLICATED)"), "LogType=LINEAR", "LogType=REPLICATED"), nil, finding.ImagesNotRecorded, "the log is REPLICATED"},
 		{"not enough space", mustReplace(t, mustReplace(t, text, "free 85899345920", "free 41943040"), "MEDIALOG(S0000104.LOG)", "MEDIALOG(S0000100.LOG)"), nil, finding.ImagesNotRecorded,
-			"they would write up to 48.1 MiB, but only 40.0 MiB is free; 2 queues hold messages"},
+			"they would write up to 48.1 MiB, but only 40.0 MiB is free; 2 queues have messages"},
 		{"queue depths are unknown", withoutBlock(t, text, "MQSC QM1: DISPLAY QSTATUS"), nil, finding.ImagesNotRecorded, "DISPLAY QSTATUS(*) TYPE(QUEUE) ALL"},
 	}
 	for _, test := range tests {

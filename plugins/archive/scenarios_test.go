@@ -153,11 +153,11 @@ func TestScenarioMessages(t *testing.T) {
 	}{
 		{"media_lag.mqt", finding.MediaPointNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
 		{"media_lag.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
-		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: the media recovery point is held at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
+		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: the media recovery point is kept at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
 		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
 		{"media_lag_automatic.mqt", finding.DeletionSkipped, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},
 		{"native_ha.mqt", finding.DeletionSkipped, "the log is REPLICATED"},
-		{"long_unit_of_work.mqt", finding.RecoveryPointPinned, "QM1: the restart recovery point is held at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
+		{"long_unit_of_work.mqt", finding.RecoveryPointPinned, "QM1: the restart recovery point is kept at S0000112.LOG by unit of work of connection 414D5143514D3120 (payments.batch, started 2026-05-27 21.14.03)"},
 		{"awaiting_archive.mqt", finding.DeletionSkipped, "LogManagement=Archive: the queue manager removes and reuses extents itself once they are superfluous and marked as archived, regardless of the"},
 		{"awaiting_archive.mqt", finding.StoreUnusable, "QM1: the queue manager is waiting for 3 of its extents to be archived, but the task has no store"},
 	}

@@ -259,11 +259,11 @@ func (pl *planner) checkDue(s zos.Structure) (decision, string) {
 	case err != nil || !window.isSet() || age >= pl.config.Duration("interval"):
 		return backUp, reason
 	case !window.contains(sinceMidnight(pl.group.Now.Time)):
-		return postponed, reason + ", and the backup window is closed"
+		return postponed, reason + ", and the time is outside backup_window"
 	case !s.SizeUsed.Known || s.SizeUsed.Value > nearlyEmpty || slices.ContainsFunc(pl.dataSets(s), isFilled):
 		return postponed, reason + ", and it is not nearly empty"
 	}
-	return backUp, "it is nearly empty, and the backup window is open"
+	return backUp, "it is nearly empty, and the time is inside backup_window"
 }
 
 // estimateSize estimates the bytes of a structure's next backup from its last one. If the

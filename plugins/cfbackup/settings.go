@@ -21,19 +21,21 @@ func configSchema() schema.Schema {
 		Doc: "When and on which member the structures are backed up.",
 		Fields: []schema.Field{
 			{Name: "interval", Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
-				Doc: "Backup interval. A backup that the site took on another member is not repeated for a third of it. " +
-					"A backup older than twice the interval is a warning; one older than 24 hours is critical, " +
-					"once it has been due for an hour."},
+				Doc: "Time between two backups of a structure. " +
+					"If your own job has taken a backup on another member, mqhk takes no backup for a third of this interval. " +
+					"A backup that is older than twice the interval is a warning. " +
+					"A backup that is older than 24 hours is critical, once the next backup is an hour overdue."},
 			{Name: sdk.SettingBackupQueueManager, Kind: schema.String, Default: "",
 				Doc: "Member that takes the backups. If empty, the backup member of the target is used."},
 			{Name: "fallback_queue_managers", Kind: schema.Strings, Default: []string{},
 				Doc: "Members, in order of preference, that take a backup when the backup member cannot."},
 			{Name: "backup_window", Kind: schema.String, Default: "",
-				Doc: "Time of day in the group's local time, such as \"22:00-05:00\". Within it, a structure is " +
-					"backed up as soon as it is at most 10% full; otherwise only when its backup reaches the " +
-					"interval. If empty, structures are backed up in every run that finds no fresh backup."},
+				Doc: "Preferred hours for backups, in the group's local time, such as \"22:00-05:00\". " +
+					"During these hours, a structure is backed up as soon as it is at most 10% full. " +
+					"At any time, a structure is backed up when its last backup is as old as the interval. " +
+					"Without this setting, every run backs up each structure that has no fresh backup."},
 			{Name: "backup_timeout", Kind: schema.Duration, Default: 30 * time.Minute, Min: int64(time.Minute), Max: int64(day),
-				Doc: "How long a run waits for a backup. One that takes twice as long is reported as stuck."},
+				Doc: "How long a run waits for a backup to finish. A backup that takes twice this time is reported as stuck."},
 			{Name: "exclint", Kind: schema.Duration, Default: minExclint, Min: int64(minExclint), Max: int64(logmap.MaxExclint),
 				Doc: "EXCLINT of BACKUP CFSTRUCT: the period of recent activity that a backup excludes."},
 			{Name: "exceed_active_logs", Kind: schema.Bool, Default: false,

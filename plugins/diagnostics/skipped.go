@@ -98,5 +98,5 @@ func (p *planner) reportSkipped(d *directory) {
 	}
 	p.report(finding.New(finding.NotChecked, "in %s, keeping %s", d.path, strings.Join(parts, "; ")).
 		About(d.path).WithSeverity(severity).WithMeasurement(float64(total), finding.Count).
-		WithRemedy("Check who owns the files, and delete those that nobody needs. See docs/guides/diagnostics.md#skipped-files."))
+		WithRemedy("Check who owns the files, and delete the files that are not needed. See docs/guides/diagnostics.md#skipped-files."))
 }

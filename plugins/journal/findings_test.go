@@ -44,14 +44,14 @@ func TestFindings(t *testing.T) {
 		{"lag at the limit", ordersTranscript, map[string]any{"lag_warning_segments": int64(3)}, nil},
 		{"media recovery point lags", ordersTranscript, map[string]any{"lag_warning_segments": int64(2)}, []string{
 			"media-point-not-moving: the media recovery point is 3 receivers behind the attached receiver (AMQA000003, MEDIALOG of DISPLAY QMSTATUS)",
-			"recovery-point-pinned: the media recovery point is held at AMQA000003 by queue DEEP.Q (depth 500)"}},
+			"recovery-point-pinned: the media recovery point is kept at AMQA000003 by queue DEEP.Q (depth 500)"}},
 		{"both recovery points lag", edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000004)"), map[string]any{"lag_warning_segments": int64(1)}, []string{
 			"restart-point-not-moving: startup recovery point is 2 receivers behind the attached receiver (AMQA000004,",
 			"media-point-not-moving: media recovery point is 3 receivers behind",
-			"recovery-point-pinned: the media recovery point is held at AMQA000003 by queue DEEP.Q"}},
+			"recovery-point-pinned: the media recovery point is kept at AMQA000003 by queue DEEP.Q"}},
 		{"unit of work holds the startup recovery point", edit(t, edit(t, ordersTranscript, "RECLOG(AMQA000005)", "RECLOG(AMQA000003)"), "UOWLOG(AMQA000005)", "UOWLOG(AMQA000003)"), map[string]any{"lag_warning_segments": int64(2)}, []string{
 			"restart-point-not-moving: startup recovery point is 3 receivers behind",
-			"recovery-point-pinned: the startup recovery point is held at AMQA000003 by unit of work of connection A1B2 (order.exe, started 2026-05-27 14.30.00)",
+			"recovery-point-pinned: the startup recovery point is kept at AMQA000003 by unit of work of connection A1B2 (order.exe, started 2026-05-27 14.30.00)",
 			"media-point-not-moving: ", "recovery-point-pinned: the media recovery point"}},
 		{"the recovery point is older than lag_warning_age", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"lag_warning_age": 13 * time.Hour}, []string{
 			"media-point-not-moving: the recovery point is 3 receivers behind the attached receiver (AMQA000003, AMQJRNINF in QMQM1); its journal entry is 13h30m old", "recovery-point-pinned: the media recovery point"}},

@@ -98,7 +98,7 @@ func TestDeletesPrecedeImages(t *testing.T) {
 		t.Errorf("RCDMQMIMG action: %+v", record)
 	}
 	const reason = "advances the media recovery point, which is 6 receivers behind the attached receiver (AMQA000044); " +
-		"writes up to 22.2 MiB (estimate); 2 queues hold messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12)"
+		"writes up to 22.2 MiB (estimate); 2 queues have messages: ORDERS.PARKED (depth 61), ORDERS.IN (depth 12)"
 	if record.Reason != reason {
 		t.Errorf("\n got %s\nwant %s", record.Reason, reason)
 	}

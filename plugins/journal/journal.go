@@ -36,7 +36,7 @@ func (p Plugin) Describe() sdk.Description {
 	return sdk.Description{
 		Name:      Name,
 		Version:   p.Version,
-		Doc:       "Prunes IBM i journal receivers that are no longer needed for recovery.",
+		Doc:       "Deletes IBM i journal receivers that are no longer needed for recovery.",
 		Platforms: []mq.Platform{mq.IBMi},
 		Languages: []mq.Language{mq.SQL, mq.UsrSpc, mq.File, mq.MQSC, mq.Space, mq.Store, mq.Hold, mq.Note, mq.History},
 		Actions:   []sdk.Kind{sdk.KindCommand, sdk.KindArchive, sdk.KindDelete},
@@ -89,8 +89,9 @@ func configSchema() schema.Schema {
 	return schema.Schema{
 		Doc: "Thresholds for findings, and recording of media images. These settings do not change which receivers are retained.",
 		Fields: slices.Concat(
-			terms.LagFields("Report a recovery point whose journal entry is older than this. If the task records images, the time counts from when its receiver was detached, "+
-				"and a lag of one receiver is not reported while the plan has images."),
+			terms.LagFields("Report a recovery point whose journal entry is older than this. "+
+				"If the task records images, the age counts from the time when the entry's receiver was detached. "+
+				"A point that is only one receiver behind is not reported if the plan includes images."),
 			// The agent evaluates this setting. 90 is the default storage threshold of IBM i.
 			terms.DiskFields(90),
 			terms.ImageFields("Attach a new receiver and record media images of all objects (CHGJRN, RCDMQMIMG), then plan again.", minImageLag)),

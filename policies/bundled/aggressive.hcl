@@ -8,8 +8,8 @@ policy "aggressive" {
   description = "Keep the least log that the platform allows; save the rest before deleting it."
   mode        = "plan" # a task changes something only with "apply"
 
-  # Keeps the log of any data or page set backup that was started within this time.
-  # Without it, each backup needs a note; see docs/guides/backups.md.
+  # A recovery window keeps the log of any data or page set backup that was started
+  # within this time. Without one, each backup needs a note; see docs/guides/backups.md.
   # recovery_window = "14d"
 
   schedule {
@@ -70,9 +70,10 @@ policy "aggressive" {
   }
 
   # The archive logs of these groups. Logs needed for recovery are kept even under
-  # this strategy, because mqhk does not save them on z/OS. Page set backups count
-  # if they are in the recovery window or noted, with no spare. An apply run deletes
-  # logs only if you add: allow = ["delete-archive-logs"]
+  # this strategy, because mqhk does not save them on z/OS. The log of a page set
+  # backup is kept if the backup is in the recovery window or has a note. No log is
+  # kept for a spare backup. An apply deletes logs only if you add:
+  # allow = ["delete-archive-logs"]
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "aggressive"
@@ -83,8 +84,8 @@ policy "aggressive" {
     }
   }
 
-  # FDC files older than 60 days, except the first of each probe, and traces older
-  # than 14. They are saved in the store first.
+  # FDC files older than 60 days, except the first of each probe ID, and trace files
+  # older than 14 days. They are saved in the store first.
   task "diagnostics" "diagnostics" {
     targets = ["ibmi/*", "multiplatforms/*"]
     store   = "vault"

@@ -8,8 +8,8 @@ policy "conservative" {
   description = "Keep all log needed for restart or media recovery."
   mode        = "plan" # a task changes something only with "apply"
 
-  # Keeps the log of any data or page set backup that was started within this time.
-  # Without it, each backup needs a note; see docs/guides/backups.md.
+  # A recovery window keeps the log of any data or page set backup that was started
+  # within this time. Without one, each backup needs a note; see docs/guides/backups.md.
   # recovery_window = "14d"
 
   schedule {
@@ -49,7 +49,8 @@ policy "conservative" {
 
   # The coupling facility structures of queue-sharing groups on z/OS. Checks that
   # RECOVER CFSTRUCT would work and backs up each hourly, as IBM advises. Backups run
-  # on the group's backup_queue_manager; without one, the task only checks the site's own.
+  # on the group's backup_queue_manager; without that member, the task only checks
+  # the backups that your own jobs take.
   task "cfbackup" "structures" {
     targets = ["zos/*"]
 
@@ -73,11 +74,13 @@ policy "conservative" {
   }
 
   # The archive logs of these groups. The plan lists the data sets that no member
-  # needs for recovery; --format script writes jobs that delete them. An apply run
+  # needs for recovery; --format script writes jobs that delete them. An apply
   # deletes them only if you add: allow = ["delete-archive-logs"]
-  # Set recovery_window to protect your page set backups. If you note them instead,
-  # set page_set_generations to the number that you keep: 0 counts all noted backups
-  # that are not ended; 2 counts the newest two plus one spare.
+  #
+  # Set recovery_window to protect your page set backups. If you use notes instead,
+  # set page_set_generations to the number of backups that you keep. With 2, mqhk
+  # keeps the log of the newest two noted backups, and of one spare backup. With 0,
+  # it keeps the log of every backup whose note has not ended.
   task "archive" "archives" {
     targets  = ["zos/*"]
     strategy = "conservative"
@@ -88,8 +91,8 @@ policy "conservative" {
     }
   }
 
-  # FDC files older than 60 days, except the first of each probe, and traces older
-  # than 14. With a store, they are saved first.
+  # FDC files older than 60 days, except the first of each probe ID, and trace files
+  # older than 14 days. With a store, they are saved first.
   task "diagnostics" "diagnostics" {
     targets = ["ibmi/*", "multiplatforms/*"]
   }

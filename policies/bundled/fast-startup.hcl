@@ -9,8 +9,8 @@ policy "fast-startup" {
   description = "Keep the log needed for restart; save older segments before deleting them."
   mode        = "plan" # a task changes something only with "apply"
 
-  # Keeps the log of any data or page set backup that was started within this time.
-  # Without it, each backup needs a note; see docs/guides/backups.md.
+  # A recovery window keeps the log of any data or page set backup that was started
+  # within this time. Without one, each backup needs a note; see docs/guides/backups.md.
   # recovery_window = "14d"
 
   schedule {
@@ -63,7 +63,7 @@ policy "fast-startup" {
     }
   }
 
-  # Shared message data sets: usage, remaining extents and a forecast. An apply run
+  # Shared message data sets: usage, remaining extents and a forecast. An apply
   # also raises DSBUFS when requests waited for a buffer, and sets DSEXPAND(YES) on
   # a data set that is 80% full.
   task "smdsexpand" "data-sets" {
@@ -81,7 +81,7 @@ policy "fast-startup" {
 
   # The archive logs of these groups. As under conservative, but eligible logs are
   # migrated by DFSMShsm (HMIGRATE) instead of deleted. A restart never needs a
-  # migrated log. An apply run migrates them only if you add:
+  # migrated log. An apply migrates them only if you add:
   # allow = ["migrate-archive-logs"]
   task "archive" "archives" {
     targets  = ["zos/*"]
@@ -93,8 +93,8 @@ policy "fast-startup" {
     }
   }
 
-  # FDC files older than 60 days, except the first of each probe, and traces older
-  # than 14. They are saved in the store first.
+  # FDC files older than 60 days, except the first of each probe ID, and trace files
+  # older than 14 days. They are saved in the store first.
   task "diagnostics" "diagnostics" {
     targets = ["ibmi/*", "multiplatforms/*"]
     store   = "vault"

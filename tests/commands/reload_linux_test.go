@@ -70,7 +70,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		d.Reload(t.Context())
 		dueBeforeWindow := daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
 		if _, err := d.Run(t.Context(), dueBeforeWindow); err == nil || !strings.Contains(err.Error(), "blackout") {
-			t.Fatalf("a retry in a new blackout window returned %v", err)
+			t.Fatalf("a retry in a new blackout returned %v", err)
 		}
 
 		harness.WriteFile(t, file, harness.ScheduledPolicy)

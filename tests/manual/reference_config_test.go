@@ -56,7 +56,7 @@ var allowedActions = [][2]string{
 	{policies.AllowMarkArchived, "tell the queue manager that an extent is archived."},
 	{policies.AllowCommand + ":BACKUP CFSTRUCT", "run the named command, with any parameters."},
 	{policies.AllowCommand, "run any modifying command that can be allowed."},
-	{policies.AllowAlert, "raise an alert."},
+	{policies.AllowAlert, "write a warning to mqhk's log."},
 	{policies.AllowDeleteFile, "delete files in MQ's errors and trace directories and in the task's `directories`."},
 	{policies.AllowSaveDocument, "save such files, or responses to its queries, in the task's store or else in the state directory."},
 }

@@ -70,17 +70,19 @@ func sentence(text string) string {
 	return strings.TrimSuffix(upperFirst(strings.Join(strings.Fields(text), " ")), ".") + "."
 }
 
-const findingsIntroduction = `A finding is a problem or an observation in a report. It has a severity, a code and a message.
-Alerts and scripts can match on the code. [CHANGELOG.md](../../CHANGELOG.md) lists any code that changes.
+const findingsIntroduction = `A finding is a problem or a remark in a report. It has a severity, a code and a message. Look up the code on this page to learn what the finding means and what to do. [Concepts](../concepts.md#terms) defines the terms.
 
-| Severity | Effect on a run |
+Your scripts and Prometheus alerts can match on the code. [CHANGELOG.md](../../CHANGELOG.md) lists any code that changes.
+
+| Severity | Meaning |
 | --- | --- |
 | critical | MQ has stopped working or soon will, a recovery would fail, or housekeeping cannot proceed. The exit code is 3. |
 | warning | Act within days. The exit code is 3 only with ` + "`--fail-on warning`" + `. |
 | info | No action is needed. |
 
-Severity does not decide whether deletion is blocked. This page gives the default of both for each code; a report may show another.
-A report has the real names in place of QM and NAME. A third-party plugin documents its own codes.
+The severity says only how urgently you must act. Whether a finding blocks deletion is a separate property. This page gives the usual severity of each code, and says whether the code usually blocks deletion. If your report differs from this page, follow the report: it also has the remedy for your case.
+
+In the commands on this page, QM stands for your target or queue manager, and NAME for the object that the finding names. The codes of a third-party plugin are in the documentation of that plugin.
 `
 
 func TestReferenceFindings(t *testing.T) {
@@ -101,7 +103,7 @@ func TestReferenceFindings(t *testing.T) {
 		if entry.BlocksDeletion {
 			effect += "; blocks deletion"
 		}
-		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n%s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(exampleRemedy(entry.Remedy, "")))
+		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n**What to do:** %s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(exampleRemedy(entry.Remedy, "")))
 		advice := map[mq.Platform]string{mq.IBMi: entry.IBMi, mq.Multiplatforms: entry.Multiplatforms, mq.ZOS: entry.ZOS}
 		for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS} {
 			if advice[platform] != "" {

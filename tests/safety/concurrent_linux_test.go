@@ -151,7 +151,7 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 	ct.runWorkload()
 	agent := ct.StartAgent("--policy", "nightly")
 	manual := ct.Start(ct.ApplyArgs("--format", "json")...)
-	logRecord := agent.WaitForLog(t, "run completed", "run failed", "run skipped: claimed by another run")
+	logRecord := agent.WaitForLog(t, "run completed", "run failed", "run skipped: another run has taken it")
 	outcome, reason := ct.waitOutcome(manual)
 	t.Logf("agent: %v, manual apply: %s %s", logRecord, outcome, reason)
 	agent.Stop(t)

@@ -16,7 +16,7 @@ import (
 // killDelay is the time between SIGTERM and SIGKILL.
 const killDelay = 2 * time.Second
 
-var errPipeOpen = errors.New("output may be incomplete: a child process still holds the pipe open")
+var errPipeOpen = errors.New("output may be incomplete: a child process still keeps the pipe open")
 
 // Run implements [connect.Executor]. When ctx ends, the command's process group is
 // terminated, and killed shortly afterwards.

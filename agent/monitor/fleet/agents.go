@@ -93,8 +93,8 @@ func listTargets(names []string) string {
 // takeoverTime is how long an agent gets to claim a run whose lease has expired. It tries each minute.
 const takeoverTime = 5 * time.Minute
 
-// killedRunFindings returns a finding if the last run of a task has left its lease to expire. That
-// needs nobody while an agent is about to repeat the run.
+// killedRunFindings returns a finding if the last run of a task has left its lease to expire. No
+// operator needs to act while an agent is about to repeat the run.
 func (f *Fleet) killedRunFindings(target, task string, last *Run, now time.Time) []finding.Finding {
 	lease := f.leases[[2]string{target, task}]
 	if !lease.Until.Truncate(time.Second).After(last.Finished) { // runs are recorded in whole seconds

@@ -23,7 +23,7 @@ type expectedTask struct {
 	isChosen       bool // an operator wrote or named it, and it is not only for files
 	hasTrigger     bool
 
-	// Most targets ask for the same times, and finding the end of a blackout window is slow.
+	// Most targets ask for the same times, and finding the end of a blackout is slow.
 	nextRuns, deadlines map[time.Time]time.Time
 }
 
@@ -97,7 +97,7 @@ func (t expectedTask) validity(at time.Time, minimum time.Duration) time.Duratio
 }
 
 // earliestRun returns the next run of a task that manages the log in a mode, or the zero time.
-// The blackout window of one task stops all.
+// The blackout of one task stops all.
 func earliestRun(tasks []expectedTask, mode policies.Mode, now time.Time) (earliest time.Time) {
 	for _, task := range tasks {
 		if task.mode != mode || !task.UsesStrategy() {

@@ -316,7 +316,7 @@ func TestSuspendedRunWakes(t *testing.T) {
 		wake(found(stopped, missing))
 		s.expect()
 
-		// Without a newer result, what it has seen counts. That it has stopped is an alarm only if nobody repeats it.
+		// Without a newer result, what it has seen counts. That it has stopped is an alarm only if no agent repeats it.
 		time.Sleep(day - 5*time.Minute)
 		s.suspendedRun()(found(stopped))
 		s.suspendedRun()(found(stopped, finding.Finding{Code: finding.StoreUnreadable, Severity: finding.Warning}))

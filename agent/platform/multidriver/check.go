@@ -78,8 +78,8 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 	}
 	queues := c.checkQuery(mq.MQSC, queries.QueueStatus)
 	space := c.checkQuery(mq.Space, dir)
-	list.Add("units of work that hold the restart point", c.checkQuery(mq.MQSC, queries.Connections).AsOptional(), platform.ForPlan)
-	list.Add("queues that hold the media recovery point", queues.AsOptional(), platform.ForPlan)
+	list.Add("units of work that delay the restart point", c.checkQuery(mq.MQSC, queries.Connections).AsOptional(), platform.ForPlan)
+	list.Add("queues that delay the media recovery point", queues.AsOptional(), platform.ForPlan)
 	list.Add("queue depths", queues, platform.ForImages)
 	list.Add("free space in the log file system", space, platform.ForImages)
 	list.Add("rcdmqimg", c.checkCommand("rcdmqimg"), platform.ForImages)

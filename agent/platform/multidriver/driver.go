@@ -175,7 +175,7 @@ func (Driver) ParseSegment(name string) (string, error) {
 	case err != nil:
 		return "", fmt.Errorf("%w: write it as S0000123.LOG", err)
 	case letter != mq.LogExtent:
-		return "", fmt.Errorf("%s is kept for reuse and holds no log", name)
+		return "", fmt.Errorf("%s is kept for reuse and contains no log", name)
 	}
 	return name, nil
 }

@@ -103,7 +103,7 @@ func TestInvalidResponses(t *testing.T) {
 		{fakemq.WrongManager, time.Minute, new(*mq.QueryError), `"OTHER"`},
 		{fakemq.Refusing, time.Minute, new(*mq.QueryError), "AMQ8135E: Not authorized. (exit code 10)"},
 		{fakemq.Failing, time.Minute, new(*mq.QueryError), "AMQ8146E: IBM MQ queue manager not available. (exit code 20)"},
-		{fakemq.Forking, time.Minute, new(*mq.QueryError), "holds the pipe open"},
+		{fakemq.Forking, time.Minute, new(*mq.QueryError), "keeps the pipe open"},
 		{fakemq.Flooding, time.Minute, new(*mq.QueryError), "the output is too long"},
 		{fakemq.Hanging, time.Second, new(*mq.TimeoutError), "1s"},
 		{fakemq.IgnoringSignals, time.Second, new(*mq.TimeoutError), "1s"},

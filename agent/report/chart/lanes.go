@@ -225,7 +225,7 @@ func RecoveryPeriod(w runbook.Window) Lanes {
 		l.Lanes = append(l.Lanes, lane)
 	}
 	if len(l.Lanes) > 0 {
-		lane := Lane{Name: "window", Marker: Tick{point, "recovery point"}}
+		lane := Lane{Name: "period", Marker: Tick{point, "recovery point"}}
 		l.addBar(&lane, min(opens, point), point, Style{"span-needed", "recovery period"}, "")
 		l.Lanes = append(l.Lanes, lane)
 	}

@@ -33,9 +33,9 @@ func (e Env) checkActiveInstance(ctx context.Context, target mq.Target, own obse
 	}
 	f := finding.ForTarget(target.Name, finding.QueueManagerNotRunning, "no target of %s has the active instance: this one is a standby, and so is %s",
 		target.ManagerName(), strings.Join(standbys, " and "))
-	remedy := "Find out whether the queue manager is running. If it is not, find out why no standby takes over. If it is, add a target for its active instance."
+	remedy := "Find out whether the queue manager is running. If it is stopped, find out why no standby takes over. If it is running, add a target for its active instance."
 	if activity.IsKnown() {
-		remedy += " If that has a target, and the queue manager has been created again, run `mqhk target accept " + target.Name + "`."
+		remedy += " If the active instance already has a target, and the queue manager has been created again, run `mqhk target accept " + target.Name + "`."
 	}
 	return []finding.Finding{f.WithSeverity(finding.Warning).WithRemedy("%s", remedy)}
 }

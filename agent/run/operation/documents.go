@@ -175,7 +175,7 @@ func (e Env) documents(ctx context.Context, d Document) (*store.Documents, error
 	}
 	catalog, ok := e.Backends[d.Store].(store.Catalog)
 	if !ok {
-		return nil, fmt.Errorf("store %q cannot hold documents; use a store of kind directory, s3 or command", d.Store)
+		return nil, fmt.Errorf("store %q cannot store documents; use a store of kind directory, s3 or command", d.Store)
 	}
 	documents := catalog.Documents()
 	if documents.CheckExists(ctx, d.Target.ManagerName()) == nil {

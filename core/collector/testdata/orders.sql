@@ -24,7 +24,7 @@
 --   Optional and not verified on a real system. Run it in QSH as a
 --   member of QMQMADM. Without it a plan cannot check that the queue
 --   manager is running, or identify the unit of work or queue that
---   holds back a recovery point. The responses also include both
+--   delays a recovery point. The responses also include both
 --   recovery points, which helps the fast-startup strategy.
 --     Q=ORDERS
 --     F=/home/YOU/mqhk-ORDERS.mqt

@@ -160,13 +160,13 @@ func isExpectedNonExtent(name string, windows bool) bool {
 		fileSystemEntry.MatchString(name)
 }
 
-// verifyDirectory verifies that the directory holds the log of this queue manager, not
+// verifyDirectory verifies that the directory contains the log of this queue manager, not
 // that of another product. pathReported is false if the directory is only the default
 // location; see logDirectory.
 func (r *logReader) verifyDirectory(files []observe.ListedFile, pathReported bool) {
 	directory := r.facts.Log.Directory
 	if product, name := findOtherProduct(files); product != "" {
-		r.Report(finding.New(finding.LogNotIdentified, "%s holds a %s log: it contains %s", directory, product, name).About(directory))
+		r.Report(finding.New(finding.LogNotIdentified, "%s has a %s log: it contains %s", directory, product, name).About(directory))
 	}
 	hasControlFile := slices.ContainsFunc(files, func(f observe.ListedFile) bool { return isLogControlFile(f, directory) })
 	r.verifyControlFile(hasControlFile, pathReported)
@@ -190,7 +190,7 @@ func (r *logReader) verifyControlFile(hasControlFile, pathReported bool) {
 		if !hasControlFile && pathReported {
 			r.notChecked("whether %s exists next to the extents (LOGDIR %s)", controlFile, parent)
 		} else if !hasControlFile {
-			r.notChecked("whether %s holds the log of this queue manager: it is the default path, and no "+
+			r.notChecked("whether %s contains the log of this queue manager: it is the default path, and no "+
 				"source confirms it (LOGPATH of DISPLAY QMSTATUS, LogPath in qm.ini, LOGDIR %s)", r.facts.Log.Directory, parent)
 		}
 		return

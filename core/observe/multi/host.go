@@ -100,7 +100,7 @@ func (r *logReader) checkRunning() {
 	case r.Target.HACluster:
 		f = f.WithRemedy("Start it through the HA cluster, unless it was stopped on purpose.")
 	case r.lacksData(dspmqState):
-		f = f.WithRemedy("Mount or restore the disk that holds %s. "+
+		f = f.WithRemedy("Mount or restore the disk that contains %s. "+
 			"If this host is a passive node of an HA cluster, set ha_cluster = true in the queue_manager block.", r.settings.path)
 	}
 	r.Report(f)

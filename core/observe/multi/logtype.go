@@ -126,7 +126,7 @@ func (r *logReader) checkManualManagement() {
 		}
 		return
 	}
-	r.Report(finding.New(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager holds extents for "+
+	r.Report(finding.New(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager keeps extents for "+
 		"reuse, as it does when it manages the log itself: DISPLAY QMSTATUS reports "+
 		"REUSESZ(%s)%s. If qm.ini was edited, restart the queue manager; if the "+
 		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, reuseFilesText).

@@ -163,6 +163,6 @@ func (p Planner) holdFindings(forecast holdForecast, plan sdk.SpacePlan) []findi
 	}
 	name := p.Request.Target.Name
 	return []finding.Finding{log.Forecast(name, reason).About(finding.HoldsAndNotes).
-		WithRemedy("Enlarge it by at least %s, or lift the hold or end the note sooner; `mqhk hold list %[2]s` and `mqhk note list %[2]s` show them. "+
+		WithRemedy("Enlarge the disk by at least %s, or lift the hold or end the note sooner; `mqhk hold list %[2]s` and `mqhk note list %[2]s` show them. "+
 			"See docs/concepts.md#images-under-a-hold-or-note.", humanize.BytesUp(lacking), name)}
 }

@@ -77,7 +77,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	if reason := p.operatorObstacle(lag); reason != "" && !isWanted {
 		remedy := fmt.Sprintf("Lift the hold or end the note when it is no longer needed; `mqhk hold list %[1]s` and `mqhk note list %[1]s` show them. ", name)
 		if p.inventory().Remover == recovery.ByManager {
-			remedy += "With LogManagement=Archive and a store, a note would not stop them. "
+			remedy += "With LogManagement=Archive and a store, a note would not prevent the images. "
 		}
 		skip(isTight || lag.isAlarming, reason, remedy+seeOptions)
 		return true

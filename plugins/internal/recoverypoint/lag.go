@@ -144,7 +144,7 @@ func PinFindings(target, pointName string, kind recovery.RangeKind, required rec
 		remedy = "Record images of the queues. A deep queue is written to the log in full."
 		names = listQueues(matching)
 	}
-	return []finding.Finding{finding.New(finding.RecoveryPointPinned, "%s: the %s is held at %s by %s",
+	return []finding.Finding{finding.New(finding.RecoveryPointPinned, "%s: the %s is kept at %s by %s",
 		target, pointName, required.Name, strings.Join(names, ", ")).
 		About(pointName).
 		WithRemedy("%s", remedy)}

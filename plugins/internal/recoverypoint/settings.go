@@ -47,7 +47,9 @@ func (t Terms) ImageFields(recordDoc string, minLag int64) []schema.Field {
 	return []schema.Field{
 		{Name: sdk.SettingRecordImages, Kind: schema.Bool, Default: false, Doc: recordDoc},
 		{Name: "images_when_behind", Kind: schema.Int, Default: int64(2), Min: minLag, Max: 1000000,
-			Doc: "Record images when the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ", not counting those filled by the previous images, or has reached three quarters of lag_warning_age. On a disk that is filling up, they are recorded as soon as they make room."},
+			Doc: "Record images when the media recovery point is at least this many " + humanize.Plural(t.Segment) + " behind " + t.Current + ". " +
+				"The log that the previous images wrote does not count. Images are also recorded when the age of the point reaches three quarters of lag_warning_age. " +
+				"On a disk that is filling up, images are recorded as soon as they let mqhk free space."},
 	}
 }
 

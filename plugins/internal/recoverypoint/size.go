@@ -74,12 +74,12 @@ func logSizeFrom(inventory recovery.Inventory, from recovery.Position) int64 {
 	return total
 }
 
-// describeQueues returns, for example, "2 queues hold messages: ORDERS.PARKED (depth 418290),
+// describeQueues returns, for example, "2 queues have messages: ORDERS.PARKED (depth 418290),
 // ORDERS.IN (depth 3)".
 func describeQueues(queues []space.Queue) string {
 	queues = slices.DeleteFunc(slices.Clone(queues), func(q space.Queue) bool { return q.Depth == 0 })
 	if len(queues) == 0 {
-		return "no queue holds messages"
+		return "no queue has messages"
 	}
 	slices.SortStableFunc(queues, func(a, b space.Queue) int { return cmp.Compare(b.Depth, a.Depth) })
 	var names []string
@@ -87,8 +87,8 @@ func describeQueues(queues []space.Queue) string {
 		names = append(names, fmt.Sprintf("%s (depth %d)", q.Name, q.Depth))
 	}
 	if len(queues) == 1 {
-		return "1 queue holds messages: " + names[0]
+		return "1 queue has messages: " + names[0]
 	}
 	names = append(names, countItem(len(queues)-len(names), "more queue", "")...)
-	return fmt.Sprintf("%d queues hold messages: %s", len(queues), strings.Join(names, ", "))
+	return fmt.Sprintf("%d queues have messages: %s", len(queues), strings.Join(names, ", "))
 }

@@ -76,5 +76,5 @@ func (p Planner) windowFindings(forecast windowForecast, steps space.Decision) [
 	reason := fmt.Sprintf("the recovery window releases no log for %s; at %s a day, that takes %s",
 		FormatAge(forecast.wait), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(growth))
 	return []finding.Finding{log.Forecast(p.Request.Target.Name, reason).About(finding.RecoveryWindow).
-		WithRemedy("Enlarge it by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
+		WithRemedy("Enlarge the disk by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
 }

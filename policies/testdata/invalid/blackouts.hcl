@@ -1,8 +1,8 @@
 policy "windows" {
   extends = "conservative"
   schedule {
-    blackout {} # ERROR: incomplete blackout window
-    blackout { from = "22:00" } # ERROR: incomplete blackout window
+    blackout {} # ERROR: incomplete blackout
+    blackout { from = "22:00" } # ERROR: incomplete blackout
     blackout { days = ["sat", "sunday"] } # ERROR: unknown day
     blackout { days = [] } # ERROR: empty list: days needs at least one element
     blackout {
@@ -15,7 +15,7 @@ policy "windows" {
     }
     blackout {
       from = "22:00"
-      to   = "22:00" # ERROR: empty blackout window
+      to   = "22:00" # ERROR: empty blackout
     }
     blackout {
       from = "2026-12-20"
@@ -23,7 +23,7 @@ policy "windows" {
     }
     blackout {
       from = "2026-12-20"
-      to   = "2026-01-03" # ERROR: empty blackout window
+      to   = "2026-01-03" # ERROR: empty blackout
     }
     blackout {
       days = ["sat"] # ERROR: days with dates

@@ -245,7 +245,7 @@ func testRetired(p hostPair) {
 	host, err := os.Hostname()
 	must(p.t, err)
 	p.expect("b", 0, "is retired", "agent", "retire", host)
-	p.expect("b", 0, "will hold from", "run", "--fail-on", "warning")
+	p.expect("b", 0, "will be fully covered from", "run", "--fail-on", "warning")
 }
 
 // The dry run of a host without the store neither raises nor ends an alarm on the other.
@@ -277,5 +277,5 @@ func (p hostPair) setBack() {
 	p.configure("a")
 	p.configure("b")
 	p.expect("a", 0, "", "status")
-	p.expect("a", 0, "will hold from", "run", "--fail-on", "warning")
+	p.expect("a", 0, "will be fully covered from", "run", "--fail-on", "warning")
 }

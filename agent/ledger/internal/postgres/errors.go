@@ -25,7 +25,7 @@ var adviceByCode = map[string]string{
 	"42704": `correct the parameters of "url" in the ledger block`,
 	"42P07": `"url" in the ledger block must name a database or schema that only mqhk uses`,
 	"53100": "free some space on the database server",
-	"55P03": "another process holds a lock; try again",
+	"55P03": "another process has a lock; try again",
 }
 
 // databaseError is a driver error with a one-line message.

@@ -233,7 +233,7 @@ func checkVerdicts(task Task, plan sdk.Plan) []finding.Finding {
 		offset := 0
 		for id := range a.Segments() {
 			if !slices.ContainsFunc(index.Find(id), deletes) {
-				return []finding.Finding{task.fault("delete %s: the plan's own verdict retains %s", a.At(offset).ID, id)}
+				return []finding.Finding{task.fault("delete %s: the plan itself keeps %s", a.At(offset).ID, id)}
 			}
 			offset++
 		}

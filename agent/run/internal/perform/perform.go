@@ -378,7 +378,7 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 		}
 		outcomes = append(outcomes, ledger.Reconciliation{Intent: intent.ID, State: result.State, Evidence: result.Evidence})
 	}
-	t.Env.Log.Info("reconciled open intents of earlier runs", "target", t.name(), "actions", len(open))
+	t.Env.Log.Info("checked the unfinished actions of earlier runs", "target", t.name(), "actions", len(open))
 	return findings, true, t.Env.Ledger.Reconcile(ctx, t.Lock.Lease.Lease, outcomes)
 }
 

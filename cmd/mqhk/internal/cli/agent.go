@@ -25,9 +25,9 @@ func (a *app) agentCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "agent",
 		Short: "Run the scheduler in the foreground",
-		Long: `Run each scheduled task at the times set in its policy. A task is a dry run
-unless its schedule has mode = "apply". At startup the agent logs each task and
-its next run; use "mqhk next" to see later runs. It exits with status 4 if the
+		Long: `Run each scheduled task at the times set in its policy. A task makes only dry runs
+unless it is in mode "apply". At startup the agent logs each task and its next
+run; use "mqhk next" to see later runs. The agent exits with status 4 if the
 configuration is invalid, no task has a schedule, or no task matches a target.
 
 Runs that were missed while no agent was running are logged, and one late run
@@ -35,12 +35,14 @@ replaces them (see catch_up_within in the schedule). Several agents may share a
 ledger; each scheduled run then takes place only once. See docs/guides/postgresql.md.
 
 Every five minutes, the agent also checks that each target is running and has room
-for its log. This changes nothing, and continues in blackout windows.
+for its log. This check is called the watch. It changes nothing, and continues
+during blackouts.
 
-The agent reloads the configuration on SIGHUP, and when its files change or those
-that they name, such as keys and passwords. Running tasks finish under the old one.
-If the new one is invalid, the old schedules continue, but nothing is deleted until
-the errors are corrected.
+The agent reloads the configuration on SIGHUP, and whenever a configuration file
+changes. A change to a file that the configuration names, such as a key or a
+password file, also causes a reload. Running tasks finish with the old
+configuration. If the new configuration is invalid, the old schedules continue,
+but nothing is deleted until the errors are corrected.
 
 SIGTERM or SIGINT stops the agent: running tasks finish their current
 action and are recorded, and the exit status is 0. After one minute, or on a

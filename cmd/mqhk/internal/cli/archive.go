@@ -249,13 +249,17 @@ copy is not needed if it is older than all of the following:
   - the log that a backup queue manager has not yet replayed
   - every hold
 
-Retention is counted from the oldest of these, not from today. If any of them
-is unknown, no copy is marked or deleted.
+The age of a copy does not matter. If mqhk does not know one of these positions,
+it marks and deletes no copy.
 
-A prune first marks such a copy. A later prune deletes it, if it is still not
-needed and the store's grace_period (default 14 days) has passed. Until then it
-can be restored, and an apply, prune or restore on any host that needs it removes
-the mark. Copies of another queue manager with the same name are left alone.
+Deleting a copy takes two prunes. The first prune only marks the copy. A later
+prune deletes the copy, if the store's grace_period (default 14 days) has passed
+and the copy is still not needed. For example, a copy that is marked on 1 March is
+deleted on 15 March at the earliest.
+
+A marked copy can still be restored. If an apply, a prune or a restore on any host
+finds that the copy is needed, it removes the mark. Copies of another queue
+manager with the same name are left alone.
 
 For a queue manager that was deleted, run "mqhk target retire" first.
 
@@ -365,24 +369,32 @@ from. Select them in one of three ways:
   --needed        all missing segments that any recovery needs
   --for RECOVERY  the missing segments that a restart or a media recovery needs
 
-This also works if the queue manager does not start: the needed segments are
-then determined from earlier runs. Nothing is restored if the queue manager is
-running on a host other than the one that its connection reaches, or if its state
-there is unknown.
+A restore also works if the queue manager does not start. mqhk then works out the
+needed segments from earlier runs.
+
+mqhk restores nothing if the queue manager is running on a different host than the
+host that the connection reaches, or if its state on that other host is unknown.
 
 Segments are restored newest first, and each copy is verified as it is read.
-Identical segments that are already on the system are skipped. Restored segments
-are held until --until, or until an apply finds that the queue manager has started
-again. A damaged ledger or a full state disk does not prevent a restore, but it is
-then not recorded and no hold is placed.
+Identical segments that are already on the system are skipped.
 
-Nothing is restored unless all of it fits. The exception is the log of a recovery
-window: --needed restores the newest part that fits and leaves room for a restart
-and for the queue files. It then says from which date backups can be rolled forward,
-and exits with 3. It does the same if part of the window's log is lost.
+mqhk places a hold on the restored segments, so that the next apply does not
+delete them again. The hold ends at the time in --until, or when an apply finds
+that the queue manager has started again. If the ledger is damaged or its disk is
+full, the restore still works, but it is not recorded and places no hold.
 
-If little room is left for further logging, there is a warning. A running apply or
-prune is stopped after its current action.
+If the selected segments do not all fit on the disk, nothing is restored. There is
+one exception. If the log of the recovery window does not fit, --needed restores
+the newest part of that log, and leaves room for a restart and for the queue
+files. The command then says which backups can be rolled forward, and exits with
+status 3.
+
+If part of the log of the recovery window is lost, --needed restores the log after
+the gap. Again, the command says which backups can be rolled forward, and exits
+with status 3.
+
+The command warns if the restore leaves little room for new log. If an apply or a
+prune is running on the target, the restore stops it after its current action.
 
 mqhk never restores automatically, so this command needs no --apply. Use
 --dry-run to print the commands without changing anything: for the first segment

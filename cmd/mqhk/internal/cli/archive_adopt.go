@@ -20,14 +20,16 @@ func (a *app) archiveAdoptCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "adopt [TARGET]",
 		Short: "Show copies that the store's key does not authenticate; adopt them with --apply",
-		Long: `In a store with encryption_identity, manifests are authenticated with that key.
-Copies and documents from mqhk 0.1.0, or from before the store had the key, are
-not. With --apply, this command reads and verifies each of them, and authenticates
-its manifest. The content is not changed.
+		Long: `If a store has encryption_identity, mqhk uses that key to authenticate the
+manifest of each copy, so that it can detect a forged copy. Copies and documents
+are not authenticated if mqhk 0.1.0 wrote them, or if the store did not have the
+key yet. With --apply, this command reads and verifies each such copy, and
+authenticates its manifest. The content is not changed.
 
-A copy that contradicts the ledger's checksum is refused, and the exit status is 3.
-A copy of which the ledger has no checksum is adopted as it is. Adopt only after an
-upgrade or a change of keys: at any other time, such a copy may be a forgery.`,
+If a copy does not match its checksum in the ledger, the copy is refused, and the
+exit status is 3. If the ledger has no checksum for a copy, the copy is adopted as
+it is. Therefore adopt only after an upgrade or a change of keys. At any other
+time, a copy that is not authenticated may be a forgery.`,
 		Example: `  mqhk archive adopt
   mqhk archive adopt --store vault --apply`,
 		Args: cobra.MaximumNArgs(1),

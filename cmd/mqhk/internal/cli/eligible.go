@@ -60,6 +60,6 @@ scripts that delete log extents themselves. See docs/guides/eligible.md.`,
 	cmd.Flags().StringArrayVar(&selection.Policies, "policy", nil, "policy `NAME|FILE` that must allow the deletion; repeatable "+
 		"(default the configuration's policies)")
 	addSourceFlags(cmd, &selection.Source, "read the target's state from the transcript `FILE`")
-	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "answer no if the observed state is older than `DURATION` or its age is unknown (default no limit)")
+	cmd.Flags().DurationVar(&maxAge, "max-age", 0, "answer no if the data about the target is older than `DURATION` or its age is unknown (default no limit)")
 	return cmd
 }

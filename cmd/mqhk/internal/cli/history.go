@@ -260,9 +260,10 @@ func (a *app) historyVerifyCommand() *cobra.Command {
 		Use:   "verify",
 		Short: "Verify the integrity of the ledger",
 		Long: `Read the whole ledger and report the first record that was modified or damaged.
-On success, print the head: the number of records and the hash over all of them.
-Store the head on another system and compare it next time. The exit status is 3
-if the verification fails.`,
+The exit status is 3 if the verification fails.
+
+On success, the command prints the head of the ledger: the number of records and a
+hash over all of them. Keep the head on another system, and compare it next time.`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			head, err := a.Service().VerifyLedger(cmd.Context())
@@ -300,8 +301,9 @@ func (a *app) historyAcceptCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "accept",
 		Short: "Accept the current ledger after it was lost, moved or restored",
-		Long: `Confirm that the current ledger is the valid one from now on, even if it does
-not end at the last recorded head (finding ledger-broken).
+		Long: `Confirm that mqhk may use the current ledger, although it does not end with the
+last record that mqhk has written. Use this command for the finding ledger-broken,
+for example after you have restored the ledger from a backup.
 
 Check the holds and notes first: recent ones may be missing. Add each missing
 note with its original --segment or --position. If there is nothing to accept,

@@ -25,10 +25,15 @@ func (a *app) holdCommand() *cobra.Command {
 		Use:   "hold TARGET",
 		Short: "Block deletion of a target's log, or of part of it",
 		Long: `Keep all segments of a target, regardless of policy, until the hold is lifted or
-expires. Use it during a support case, a migration or a recovery. With --segment,
-keep that segment and all later ones; if the target does not list that segment,
-all are kept. In a queue-sharing group, --segment holds only the log of the member
-that wrote it. The hold expires by this machine's clock, or a simulated estate's.
+expires. Use a hold during a support case, a migration or a recovery. A hold stops
+only mqhk: MQ itself, or another job, can still remove the log.
+
+With --segment, mqhk keeps that segment and all later segments. If the target has
+no segment of that name, mqhk keeps all segments. In a queue-sharing group,
+--segment holds only the log of the member that wrote the segment.
+
+The time in --until is compared with the clock of this machine. For a simulated
+target, it is compared with the clock of the estate.
 
 The hold is recorded in the ledger and, except on z/OS, in mqhk.json beside the log,
 where runs with another state directory find it.`,

@@ -26,11 +26,13 @@ func (a *app) nextCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "next",
 		Short: "Show the next scheduled runs of each task",
-		Long: `Show the next runs of each scheduled task, in this machine's time zone, with the
-start time after jitter. Set TZ to see them in another zone. The list takes daylight
-saving time into account, when a time of day is skipped or occurs twice, and omits
-runs in a blackout window. If the configuration has targets, only tasks that match one
-are listed. No task is run.`,
+		Long: `Show when each scheduled task will run next. No task is run. If the configuration
+has targets, only the tasks that match a target are listed.
+
+The times are in this machine's time zone; set TZ to see them in another zone.
+They include the delay from jitter, and allow for the start and end of daylight
+saving time. Runs that fall in a blackout are shown as one run, at the end of the
+blackout.`,
 		Example: `  mqhk next
   mqhk next --policy nightly --count 7 --from 2026-03-28T00:00:00+01:00`,
 		Args: cobra.NoArgs,

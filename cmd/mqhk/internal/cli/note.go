@@ -18,22 +18,24 @@ import (
 )
 
 const (
-	backupHelp = `Record that the data of a queue manager was backed up. The log is kept from the
+	backupHelp = `Record that the data of a queue manager is backed up. mqhk keeps the log from the
 position of the backup onwards, on the system or in a store, until you end the
-note with "mqhk note end". With recovery_window in the policy, only a backup that
-you keep for longer than the window needs a note.
+note with "mqhk note end". If the policy sets recovery_window, only a backup that
+you keep for longer than the recovery window needs a note.
 
 The backup must be made while the queue manager is stopped, or as an atomic
 snapshot of both data and log. A copy of the files of a running queue manager is
 not a usable backup.
 
-On Multiplatforms and IBM i the default position is the older of the current
-restart and media recovery points. In that case, add the note before taking the
-snapshot, or while the queue manager is still stopped: these points only move
-forward, so an earlier position is safe and a later one is not.
+Add the note before you take the snapshot, or while the queue manager is still
+stopped. Without --segment or --position, the note gets the older of the current
+restart and media recovery points (on Multiplatforms and IBM i). These points only
+move forward, so a note that you add later would keep too little log.
 
-With LogManagement=Automatic, the queue manager ignores notes. The note is recorded,
-but the command exits with status 1 unless a store will get the extents in time.`
+With LogManagement=Automatic, the queue manager removes extents itself, and
+ignores notes. The extents then survive only if mqhk copies them to a store in
+time. If no store will get them in time, the command records the note, but exits
+with status 1.`
 
 	savedHelp = `Record that your own backup saved a segment. IBM MQ does not show whether an
 extent was saved, so with unsaved = "defer" or an external store, an extent is kept
@@ -47,20 +49,20 @@ one site. The newest note of each site applies, and the log is kept for the site
 that is furthest behind. If you decommission a site, end its note with
 "mqhk note end"; until then its log is kept.`
 
-	pageSetHelp = `Record that the page sets of a running z/OS queue manager were backed up. Its
-archive logs are kept from the position of the backup onwards, until you end the
-note with "mqhk note end". With recovery_window in the policy, only a backup that
-you keep for longer than the window needs a note.
+	pageSetHelp = `Record that the page sets of a running z/OS queue manager are backed up. mqhk
+keeps the archive logs from the position of the backup onwards, until you end the
+note with "mqhk note end". If the policy sets recovery_window, only a backup that
+you keep for longer than the recovery window needs a note.
 
 For a queue-sharing group, a note is added for every member, or only for --member.
 Its position is the oldest of the RBAs that DISPLAY USAGE TYPE(DATASET) shows: the
 restart RBA, the restart RBA including offline page sets, the page set recovery
 RBA and the RBA of the oldest unit of work.
 
-The RBAs are read from the group or from --transcript. Add the note, or record the
-transcript, before the page sets are copied: RBAs only move forward, so
-earlier values are safe and later ones would keep too little log. To give the RBA
-yourself, use for example --member QMA1 --position 0000002FC0007000.
+mqhk reads the RBAs from the group, or from --transcript. Add the note, or record
+the transcript, before the page sets are copied. RBAs only move forward, so a
+later note would keep too little log. To give the RBA yourself, use for example
+--member QMA1 --position 0000002FC0007000.
 
 A stopped member is skipped; its earlier notes still apply. A stand-alone queue
 manager is noted in the same way, or manually with --position.`
@@ -80,9 +82,9 @@ func (a *app) noteCommand() *cobra.Command {
 together with the log position at that time. Call it from such a job; the help of
 each kind of note says when.
 
-Regular backups need no notes if the policy sets recovery_window. Notes count in
-addition, for a backup that you keep longer and for a backup queue manager.
-See docs/guides/backups.md.`
+If the policy sets recovery_window, your regular backups need no notes. You still
+need a note for a backup that you keep for longer than the recovery window, and
+for a backup queue manager. See docs/guides/backups.md.`
 	cmd.AddCommand(
 		a.noteKindCommand(ledger.DataBackup, "Record a backup of the queue manager's data and keep the log that it needs", backupHelp),
 		a.noteKindCommand(ledger.PageSetBackup, "Record a page set backup (z/OS) and keep the log that it needs", pageSetHelp),

@@ -34,17 +34,17 @@ func (a *app) planCommand() *cobra.Command {
 		Use:         "plan",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "Show what would be deleted, saved and kept, and why (dry run)",
-		Long: `Show what each policy would delete, save, keep and hold on each target, and why.
-This is a dry run: it cannot change anything. Several policies are compared side
-by side, based on the same observation.
+		Long: `Show what each policy would delete, save and keep on each target, and why. This is
+a dry run: it cannot change anything. If you name several policies, the report
+compares them side by side, using the same data from the target.
 
-With -o the plan is also saved, so that it can be reviewed and then applied once,
-within a day, with "mqhk run --plan FILE --apply". A plan without actions is not
-saved, and the exit status is 1.
+With -o, the plan is also saved in a file for review. You can then apply that plan
+once, within a day, with "mqhk run --plan FILE --apply". If the plan has no
+actions, no file is written, and the exit status is 1.
 
 Use --need when a disk is filling up. The report then also lists ways to free
-space, including media images, each with its command. They start with the one that
-gives up least. These are suggestions and are not part of the plan.`,
+space, including media images, each with its command. The options that give up
+least come first. They are suggestions and are not part of the plan.`,
 		Example: `  mqhk plan --policy conservative --transcript orders.mqt
   mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format html > plan.html
   mqhk plan --policy conservative --target QM1 --need 20GiB`,

@@ -26,15 +26,18 @@ func (a *app) runCommand() *cobra.Command {
 		Use:         "run",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "Run policies once and record the result; a dry run without --apply",
-		Long: `Run the tasks of the policies on the targets, and record in the ledger what was
-observed, planned and done. Without --apply this is a recorded dry run. The first
-run on a target is always a dry run, because there is no earlier observation to
-compare the target with.
+		Long: `Run the tasks of the policies on the targets, and record in the ledger what mqhk
+found, planned and did. Without --apply this is a recorded dry run. The first run
+on a target is always a dry run, because mqhk has no earlier state of the target
+to compare with.
 
---apply permits changes, and does not override the mode: only the tasks with
-mode = "apply" make changes. The others are recorded as dry runs. If that leaves
-nothing to apply, the exit status is 4. Two things need no mode: a bundled policy
-that is named with --policy, and a saved plan.
+With --apply, the run may make changes; such a run is called an apply. Only the
+tasks with mode = "apply" make changes. The other tasks are recorded as dry runs.
+If no task is in mode apply, the exit status is 4.
+
+There are two exceptions. With --apply, a bundled policy that you name with
+--policy makes changes although its mode is "plan". A saved plan is also applied
+in any mode.
 
 With --plan, use a saved plan instead of making a new one. Without --apply, the
 saved plan is checked against the current state, and the report shows what it

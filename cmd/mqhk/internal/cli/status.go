@@ -42,13 +42,17 @@ known outcome, the agents, and the problems, grouped by cause. The dashboard,
 metrics and notifications show the same findings. Only the ledger and the
 configuration are read; no system is queried. Times are in UTC.
 
-A target is ok only with fresh evidence that it is watched, running, has room, is
-recoverable and is backed up. A run counts for --max-age, or else for 26 hours or
-until the next scheduled one. See docs/guides/monitoring.md.
+A target is ok only if it has no warning or critical finding, and mqhk has recent
+evidence for five promises: watched, running, room, recoverable and backed-up. A
+run counts as evidence for 26 hours, or until the next scheduled run. With
+--max-age, a run counts for that time instead. See docs/guides/monitoring.md.
 
 Once an agent has run a task, the task is overdue if it falls behind its schedule.
-If cron starts the runs, use --max-age. In mode "apply", only applies count.
-With --max-age or --fail-on, a ledger without any run or agent is critical too.`,
+If cron starts the runs, mqhk does not know when they are due, so use --max-age. A
+task in mode "apply" needs a successful apply; its dry runs do not count.
+
+With --max-age or --fail-on, the status is also critical if the ledger has no
+record of any run or agent.`,
 		Example: `  mqhk status --max-age 26h --fail-on warning`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {

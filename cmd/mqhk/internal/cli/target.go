@@ -26,11 +26,15 @@ func (a *app) targetAcceptCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "accept NAME",
 		Short: "Confirm that a target's log directory is the right one",
-		Long: `mqhk remembers where the log directory of a Multiplatforms queue manager really
-is. If its path later leads elsewhere, or to the directory of another target,
-nothing is archived or deleted, because the extents may be those of another log.
-The same applies if it begins to report the QMID of another target. A standby
-or replica of the same queue manager does not count as another target.
+		Long: `Confirm that a Multiplatforms target still is the queue manager that you mean,
+after mqhk has found an unexpected change.
+
+mqhk remembers where the log directory really is, with all symbolic links
+resolved. If the path later leads to another place, or to the log directory of
+another target, the extents may belong to another log. mqhk then archives and
+deletes nothing. mqhk also stops if the target begins to report the QMID of
+another target. A standby or replica of the same queue manager does not count as
+another target.
 
 Check the directory that "mqhk plan" names, then confirm it with this command.
 The ledger records who did so.
@@ -48,7 +52,7 @@ again, and the standby warns that no target has the active instance.`,
 			return a.PrintText(accepted, func(out *cliutil.Text) {
 				if accepted.ForgotQMID {
 					out.Printf("%s is a standby. mqhk has forgotten the QMID that it had when it was last active.\n", accepted.Target)
-					out.Printf("A warning that no instance is active ends at its next watch or run, if one is active.\n")
+					out.Printf("The warning that no instance is active ends at the next watch or run that finds an active instance.\n")
 					return
 				}
 				out.Printf("Accepted %s as the log directory of %s.\n", report.Printable(accepted.RealPath), accepted.Target)

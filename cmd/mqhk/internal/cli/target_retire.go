@@ -17,18 +17,20 @@ func (a *app) targetRetireCommand() *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "retire NAME",
 		Short: "Retire a deleted queue manager, and start the grace period of its copies",
-		Long: `Retire a target after its queue manager was deleted. Its copies and documents are
-marked, and "mqhk status" stops listing it once it has left the configuration.
-Without --apply this is a dry run.
+		Long: `Retire a target after its queue manager was deleted. The target's copies and
+documents are marked for deletion. Once you have also removed the target from the
+configuration, "mqhk status" stops listing it. Without --apply this is a dry run.
 
 This command deletes nothing. After the store's grace_period (default 14 days),
 "mqhk archive prune NAME --apply" deletes the copies, even if a new queue manager
-has that name. So does the agent, if it prunes that store on a schedule.
-Until then, --undo removes the marks. The history stays.
+has the same name. If the agent prunes that store on a schedule, the agent deletes
+the copies without any further command. Until the copies are deleted, --undo
+removes the marks. The history stays.
 
-No connection is needed, but a target that is still configured is asked first. A
-queue manager that still exists, has a hold or has a noted backup is refused.
-Only the copies that this ledger made for this target are marked.
+No connection is needed. If the target is still in the configuration, mqhk first
+checks whether the queue manager exists. The command refuses a queue manager that
+still exists, has a hold, or has a note of a backup. It marks only the copies that
+this ledger records for this target.
 
 If the queue manager lives on, under another label or on another agent, remove it
 from the configuration and use --keep-copies.`,

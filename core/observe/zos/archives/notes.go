@@ -46,7 +46,7 @@ func (b *builder) addNotes() {
 		case n.Kind == agentstate.Shipped:
 			b.addShipped(l, n)
 		default:
-			l.addFinding(finding.NotePositionUnknown, "%s has a kind that does not apply to z/OS: all logs are held", n)
+			l.addFinding(finding.NotePositionUnknown, "%s has a kind that does not apply to z/OS: all logs are kept", n)
 			l.holdWholeLog(n.String())
 		}
 	}
@@ -155,7 +155,7 @@ func (l *memberLog) addPageSetBackup(n agentstate.Note, isFuture bool) {
 	isImplausible := slices.ContainsFunc(l.logMap.BSDS.Containing(rba), startedLater) || !isFuture && l.logMap.IsUnwritten(rba)
 	switch index, loc := l.locate(rba); {
 	case loc == withinLog && isImplausible:
-		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are held", source)
+		l.addFinding(finding.NotePositionUnknown, "%s: that RBA had not been written when the note was made: all logs are kept", source)
 		l.holdWholeLog(source)
 	case loc == withinLog:
 		oldest := l.oldestForPageSets(index, rba)
@@ -267,7 +267,7 @@ func (b *builder) mayHaveRecoverableStructure() bool {
 func (b *builder) holdAllForNote(n agentstate.Note, detail string) {
 	for i, l := range b.members {
 		if i == 0 {
-			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are held", n, n.On, detail).
+			l.findings = append(l.findings, finding.ForTarget(b.group.Name, finding.NotePositionUnknown, "%s on %s %s: all logs are kept", n, n.On, detail).
 				About(n.On))
 		}
 		l.holdWholeLog(n.String())

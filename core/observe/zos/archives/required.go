@@ -201,7 +201,7 @@ func (l *memberLog) requireRestartWhileStopped(g *zos.Group) {
 
 // addHolds adds the operator holds. A hold applies to the whole group or to one member
 // (hold.On). If it names a data set, the log is held from that data set on, in both of
-// the copies that z/OS writes; otherwise the whole log is held.
+// the copies that z/OS writes; otherwise the whole log is kept.
 //
 // Held data sets are never deleted, so a hold that names an unknown data set must be a
 // mistake. In that case too, the whole log of the member or group is held.
@@ -237,7 +237,7 @@ func (b *builder) holdMembers(members []*memberLog, hold agentstate.Hold) {
 	for i, l := range members {
 		if hold.Segment != "" && i == 0 {
 			l.findings = append(l.findings, finding.ForTarget(hold.On, finding.OnHold,
-				"%s names %s, which is no log in the BSDS: all logs are held", hold, hold.Segment).
+				"%s names %s, which is no log in the BSDS: all logs are kept", hold, hold.Segment).
 				About(hold.On))
 		}
 		l.addHold(hold, beforeAllSegments)

@@ -185,7 +185,7 @@ func (l *memberLog) pairCopies() {
 	for i := range l.dataSets {
 		sameRangeAsPrevious := i > 0 && l.segments[i].From == l.segments[i-1].From && l.segments[i].To == l.segments[i-1].To
 		if sameRangeAsPrevious && l.dataSets[i].Copy > 0 && l.dataSets[i].Copy == l.dataSets[i-1].Copy {
-			l.addFinding(finding.DuplicateSegmentName, "%s and %s both belong to copy %d and hold the same log range",
+			l.addFinding(finding.DuplicateSegmentName, "%s and %s both belong to copy %d and contain the same log range",
 				l.segments[i-1].ID.Name, l.segments[i].ID.Name, l.dataSets[i].Copy)
 		}
 		// The other copy is the previous or the next segment. Gaps and the active logs, whose
@@ -256,7 +256,7 @@ func (l *memberLog) archiveLogs() []archiveLog {
 			}
 			if logmap.IsRecreated(archive.catalogEntry, log) {
 				l.addFinding(finding.NotChecked, "the catalog shows that %s was created on %s, after the log that "+
-					"the BSDS records for it: it may hold a different log", log.DataSet, archive.catalogEntry.Creation.Format(time.DateOnly))
+					"the BSDS records for it: it may contain a different log", log.DataSet, archive.catalogEntry.Creation.Format(time.DateOnly))
 			}
 			archives = append(archives, archive)
 		}

@@ -86,7 +86,7 @@ var permanentReasons = map[string]string{
 	archives.ReasonOwnerUnknown:     "Find out whose they are, and delete them yourself. Give each queue manager its own prefixes (ARCPFX1, ARCPFX2).",
 	archives.ReasonOldestLogKept:    "The BSDS covers hardly more log than is needed. Raise MAXARCH (SET LOG, CSQ6LOGP), use larger active logs, or keep less log.",
 	archives.ReasonNotPermitted:     unlistedRemedy,
-	reasonOtherCopy:                 "Take delete_copy out of the task, so that the runs prune both copies in turn.",
+	reasonOtherCopy:                 "Take delete_copy out of the task, so that the runs delete both copies in turn.",
 }
 
 // notRemovedFindings reports the unneeded data sets that a task will never remove, although it may

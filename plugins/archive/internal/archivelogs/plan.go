@@ -147,19 +147,19 @@ const day = 24 * time.Hour
 func Fields() []schema.Field {
 	return []schema.Field{
 		{Name: generationsSetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 1000,
-			Doc: "z/OS: number of page set backups that the site retains per member; 0 retains every backup " +
-				"whose note has not ended. Without a recovery window, all strategies except aggressive keep the log for one more."},
+			Doc: "z/OS: number of page set backups that you keep for each member. With 0, mqhk keeps the log of every backup whose note has not ended. " +
+				"Without a recovery window, all strategies except aggressive also keep the log of one spare backup."},
 		{Name: pageSetIntervalSetting, Kind: schema.Duration, Default: time.Duration(0), Min: 0, Max: int64(366 * day),
-			Doc: "z/OS: interval between page set backups. A newest backup older than twice the interval is a warning. " +
-				"With 0, the interval follows from the notes. It has no effect with a recovery window."},
+			Doc: "z/OS: interval between your page set backups. mqhk warns if the newest noted backup is older than twice this interval. " +
+				"With 0, mqhk works out the interval from the notes. The setting has no effect if the task has a recovery window."},
 		{Name: structureIntervalSetting, Kind: schema.Duration, Default: time.Hour, Min: int64(time.Minute), Max: int64(day),
 			Doc: "z/OS: interval between structure backups (the interval of " +
 				"cfbackup). Used to estimate how long archive logs are needed."},
 		{Name: deleteCopySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: bsds.Copies,
-			Doc: "z/OS: the archive log copy (1 or 2) to prune. 0 selects the copy with more " +
-				"eligible data sets, or copy 2 in a tie. A run never prunes both."},
+			Doc: "z/OS: which copy of the archive logs (1 or 2) a run deletes. " +
+				"With 0, each run chooses the copy with more eligible data sets, or copy 2 if the numbers are equal. One run never deletes from both copies."},
 		{Name: switchesPerDaySetting, Kind: schema.Int, Default: int64(0), Min: 0, Max: 24 * 60,
-			Doc: "z/OS: number of ARCHIVE LOG commands per member and day that the BSDS does not show yet, " +
-				"such as those of a new job. Added to the observed archive rate."},
+			Doc: "z/OS: number of ARCHIVE LOG commands per member and day that the BSDS does not show yet, such as those of a new job. " +
+				"mqhk adds them to the number of archive logs a day that it has measured."},
 	}
 }

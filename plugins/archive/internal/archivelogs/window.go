@@ -61,11 +61,11 @@ func (p *planner) windowFindings() []finding.Finding {
 	}
 	switch entries := required["MAXARCH"]; {
 	case entries > bsds.MaxArchives:
-		remedy += fmt.Sprintf("The window needs %d archive logs, but MAXARCH is at most %d, so use larger active logs. ", entries, bsds.MaxArchives)
+		remedy += fmt.Sprintf("The recovery window needs %d archive logs, but MAXARCH is at most %d, so use larger active logs. ", entries, bsds.MaxArchives)
 	case entries > 0:
 		remedy += fmt.Sprintf("Set MAXARCH(%d) or more (SET LOG, CSQ6LOGP). ", entries)
 	}
-	f := p.newFinding(finding.SegmentAtRisk, "the recovery window of %s cannot hold, because archive logs expire or leave the BSDS too early: %s",
+	f := p.newFinding(finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered, because archive logs expire or leave the BSDS too early: %s",
 		humanize.Duration(p.request.Retention.Window()), strings.Join(causes, ", "))
 	return []finding.Finding{f.About(finding.RecoveryWindow).WithRemedy("%sOr back up the page sets more often, and shorten recovery_window.", remedy)}
 }

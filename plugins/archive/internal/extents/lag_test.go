@@ -152,7 +152,7 @@ func TestRestartOlderThanMedia(t *testing.T) {
 	p := newTestPlanner(facts, newRequest(t, nil))
 	p.host = plantest.NewHost(cannedQuerier{"DISPLAY CONN": "CONN(A1) APPLTAG(batch) UOWLOG(S0000101.LOG) UOWLOGDA(2026-05-27) UOWLOGTI(21.14.03)\n"})
 	found := p.lagFindings(t.Context())
-	want := finding.New(finding.RecoveryPointPinned, "QM1: the restart recovery point is held at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)").
+	want := finding.New(finding.RecoveryPointPinned, "QM1: the restart recovery point is kept at S0000101.LOG by unit of work of connection A1 (batch, started 2026-05-27 21.14.03)").
 		About("restart recovery point").WithRemedy("End or resolve the units of work. Media images do not move this point.")
 	if !slices.Equal(found, []finding.Finding{want}) {
 		t.Errorf("findings: %v", found)

@@ -52,14 +52,14 @@ func NewSMDSCommand(a *cliutil.App) *cobra.Command {
 	cmd := &cobra.Command{
 		Use:   "smds",
 		Short: "Estimate a shared message data set and its buffers",
-		Long: `Recommend a DSBLOCK and a primary allocation that holds a peak of messages
+		Long: `Recommend a DSBLOCK and a primary allocation with room for a peak of messages
 without expanding. Also show the memory for the buffers, and how far the data
 set can grow.
 
 Each member stores the messages that it puts in its own data set. Give the
 peak for one member, including the work that it takes over when another fails.
 
-The exit status is 1 if one data set cannot hold the messages.`,
+The exit status is 1 if the messages do not fit in one data set.`,
 		Example: `  mqhk size smds --messages 20000 --length 100KiB
   mqhk size smds --messages 500 --length 4MiB --buffers 9999 --secondary 500MiB`,
 		Args: cobra.NoArgs,
@@ -96,7 +96,7 @@ func (o *smdsOptions) calculate() (smdsResult, error) {
 	r.blockChoice = o.choice(blockSize)
 	r.SecondaryBytes = sizing.RoundUp(o.secondary, sizing.Cylinder)
 	if r.PrimaryBytes > sizing.MaxExtendedSize {
-		return r, cliutil.Failed(fmt.Errorf("the messages need %s, but a data set holds at most %s; divide them among several structures or members",
+		return r, cliutil.Failed(fmt.Errorf("the messages need %s, but a data set has room for at most %s; divide them among several structures or members",
 			humanize.Bytes(r.PrimaryBytes), humanize.Bytes(sizing.MaxExtendedSize)))
 	}
 	for size := int64(sizing.MinBlockSize); size <= sizing.MaxBlockSize; size *= 2 {

@@ -95,7 +95,7 @@ and their rows in Db2. The result includes statements for the CFRM policy.
 The real sizes depend on the coupling facility level. Confirm them with IBM's
 CFSizer.
 
-The exit status is 1 if one queue-sharing group cannot hold the messages.`,
+The exit status is 1 if the messages do not fit in one queue-sharing group.`,
 		Example: `  mqhk size structure --members 4 --messages 100000 --length 2KiB
   mqhk size structure --messages 5000 --length 600KiB --cflevel 4`,
 		Args: cobra.NoArgs,
@@ -196,7 +196,7 @@ func (o *structureOptions) write(out *cliutil.Text, r structureResult) {
 	out.Printf("Administration structure: %s\n  For %s: %s list entries and %d KB (MQ V6 planning table). The minimum is 10 MB.\n",
 		humanize.Bytes(r.AdminBytes), humanize.Count(r.Members, "member"), humanize.Comma(r.AdminEntries), r.AdminNeededBytes>>10)
 	if s := r.Application; s != nil {
-		out.Printf("\nApplication structures: %d of %s\n  Each holds %s messages of 1 entry and %d elements, at %d elements per entry.\n",
+		out.Printf("\nApplication structures: %d of %s\n  Each has room for %s messages of 1 entry and %d elements, at %d elements per entry.\n",
 			s.Structures, humanize.Bytes(s.Bytes), humanize.Comma(s.Messages), s.ElementsPerMessage, sizing.ElementsPerEntry)
 		switch {
 		case s.Offload == "smds":

@@ -111,7 +111,7 @@ policy "demo" {
     }
   }
 
-  # z/OS: watch the shared message data sets and let full ones expand.
+  # z/OS: monitor the shared message data sets and let full ones expand.
   task "smdsexpand" "data-sets" {
     targets = ["zos/*"]
 

@@ -205,7 +205,7 @@ func describeDataSets(t record.Target) string {
 		}
 	}
 	if finding.Has(t.Findings, finding.DataSetFull) {
-		text += "; alert: an SMDS was full"
+		text += "; alarm: an SMDS was full"
 	}
 	return text
 }

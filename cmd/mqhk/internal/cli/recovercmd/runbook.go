@@ -27,7 +27,7 @@ the steps and jobs that recover it at an alternative site. mqhk runs none of the
 The input is the target's connection, a transcript, or the output of CSQJU004 for
 the most recent archived BSDS of each queue manager (--print). With --print, no
 configuration or ledger is used. The runbook starts with what was assumed; the
-flags for names replace assumed and observed values.
+flags for names replace both assumed values and those that were read.
 
 A value that starts with MEMBER= applies to that queue manager, and any other to
 all. In a name, * stands for the queue manager's name.
@@ -62,7 +62,7 @@ func newRunbookCommand(a *cliutil.App) *cobra.Command {
 	flags.StringVar(&o.source.Transcript, "transcript", "", "read the transcript `FILE` instead of connecting to any system")
 	flags.StringVar(&o.source.Estate, "estate", "", "use the simulated queue managers in the estate `DIR`")
 	flags.StringArrayVar(&o.prints, "print", nil, "read CSQJU004 output from `[MEMBER=]FILE`; repeatable")
-	flags.StringVar(&o.lostAt, "lost-at", "", "`TIME` of the disaster, such as 2026-05-28T02:00:00Z (default the time of the observation)")
+	flags.StringVar(&o.lostAt, "lost-at", "", "`TIME` of the disaster, such as 2026-05-28T02:00:00Z (default the time when the data was read)")
 	flags.StringArrayVar(&o.archives, "newest-archive", nil, "newest archive log at the site, as `MEMBER=NAME[,VOLUME[,UNIT]]`; repeat for copy 2")
 	flags.StringArrayVar(&o.pageSets, "page-set", nil, "page set and its copy, as `NAME[,COPY]`; repeatable (default copy NAME.COPY)")
 	flags.StringArrayVar(&o.bsds, "bsds", nil, "`NAME` of a BSDS in the started task; repeat for the second")

@@ -55,8 +55,9 @@ same workload and the same failures. Recover from each failure, and compare disk
 use, archive volume, the work of the recoveries and the messages lost. Then
 recommend one.
 
-With --recovery-window, each policy runs once for each window, which shows what
-a window costs. A shorter window is never recommended for using less disk.
+With --recovery-window, each policy runs once for each length, which shows how
+much disk a recovery window costs. mqhk never recommends a shorter recovery window
+merely because it uses less disk.
 
 Your targets, stores, ledger and notification channels are not used, except that
 --like reads from a target. --format html adds charts. The exit status is 3 if a

@@ -190,7 +190,7 @@ func (r *result) recommend() recommendation {
 		} else {
 			reason += " This compares only the longest recovery window that passed."
 		}
-		reason += " Choose the window by the age of the oldest backup that you rely on."
+		reason += " Choose the recovery window by the age of the oldest backup that you rely on."
 	}
 	if best.SegmentsDeleted == 0 && !best.isFilling() {
 		reason += " It deleted no log, so allow that or delete it by other means."

@@ -136,7 +136,7 @@ func (r *result) windowCaveats() []string {
 			lines = append(lines, fmt.Sprintf("The log of %s was still growing, so it needs more space than shown; use --nights %d.",
 				p.Label(), min(2*p.fillingNights(), maxNights)))
 		case p.UsableSeconds < p.WindowSeconds:
-			lines = append(lines, fmt.Sprintf("The recovery window of %s did not hold at the last run.", p.Label()))
+			lines = append(lines, fmt.Sprintf("The recovery window of %s was not fully covered at the last run.", p.Label()))
 		}
 	}
 	return lines
