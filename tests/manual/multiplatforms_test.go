@@ -89,14 +89,37 @@ func TestMultiplatformsPage(t *testing.T) {
 	checkOldest("QM1", "S0000100.LOG") // the page only plans for it
 }
 
+// The page's commands roll a backup forward, and then accept a log that was restored from it.
 func TestBackupsPage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "guides/backups.md")
-	runner.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
-	runner.rewrite = strings.NewReplacer("note end QM1 17", "note end QM1 "+firstID("mqhk note list QM1")).Replace
-	runner.beforeCommand = map[string]func(){"mqhk note pageset-backup QSG1 'tape 12'": func() {
-		runner.run("mqhk sim init QSG1 --platform zos --members QM01 --log-size 256KiB --smds-primary 2MiB --configure")
-	}}
+	runner := newEmergencyRunner(t, "guides/backups.md", "")
+	runner.rewrite = strings.NewReplacer(
+		"note end QM1 17", "note end QM1 "+firstID("mqhk note list QM1"),
+		"hold lift 40", "hold lift "+firstID("mqhk hold list QM1"),
+	).Replace
+	var messages string
+	runner.beforeCommand = map[string]func(){
+		"mqhk hold QM1 --reason 'recovery'": func() {
+			runner.run("endmqm -i QM1 && mqhk sim fault QM1 backup $PWD/monday && strmqm QM1")
+			runner.run("mqhk sim advance 1h && mqhk run --apply")
+			runner.run("endmqm -i QM1 && strmqm QM1") // discards the nonpersistent messages
+			messages = runner.run("mqhk sim messages QM1")
+		},
+		"mqhk archive restore QM1 --needed": func() {
+			runner.run("endmqm -i QM1 && mqhk sim fault QM1 restore $PWD/monday data")
+		},
+		"mqhk hold list QM1": func() {
+			if got := runner.run("mqhk sim messages QM1"); got != messages {
+				t.Errorf("the backup rolls forward to\n%s\nwant\n%s", got, messages)
+			}
+		},
+		"mqhk run --target QM1 --apply   # exit 3: recovery-point-went-back": func() {
+			runner.run("endmqm -i QM1 && mqhk sim fault QM1 restore $PWD/monday && strmqm QM1")
+		},
+		"mqhk note pageset-backup QSG1 'tape 12'": func() {
+			runner.run("mqhk sim init QSG1 --platform zos --members QM01 --log-size 256KiB --smds-primary 2MiB --configure")
+		},
+	}
 	runner.runSteps()
 }
 
@@ -154,7 +177,9 @@ func (r *pageRunner) turnImagesOff() {
 func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
 	t.Helper()
 	r := newPageRunner(t, page)
-	r.page = strings.NewReplacer(r.section("## IBM i"), "", r.section("## z/OS"), "").Replace(r.page) // see emergency_test.go
+	if strings.Contains(r.page, "\n## IBM i\n") {
+		r.page = strings.NewReplacer(r.section("## IBM i"), "", r.section("## z/OS"), "").Replace(r.page) // see emergency_test.go
+	}
 	r.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --primaries 10 --no-sync --configure " + initFlags)
 	r.run("mqhk sim workload QM1 office --seed 7")
 	r.run("mqhk sim commands '" + r.binDir + "' --program '" + filepath.Join(r.binDir, "mqhk") + "'")
