@@ -264,9 +264,9 @@ var costExplanations = map[recovery.Cost]string{
 	recovery.CostNothing:    "eligible for deletion under the current policy",
 	recovery.CostImages:     "eligible after new media images, which fit; no recovery is affected",
 	recovery.CostStore:      "eligible under the current policy, but only once they can be archived",
-	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check those first",
-	recovery.CostMinAge:     "retained only by min_age; without them, older backups that have no note can no longer be rolled forward",
-	recovery.CostWindow:     `retained only by the recovery window; without them, older backups can no longer be rolled forward, and with "0s" none is protected`,
+	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check the recovery points first",
+	recovery.CostMinAge:     "retained only by min_age; if they are deleted, older backups that have no note can no longer be rolled forward",
+	recovery.CostWindow:     `retained only by the recovery window; if they are deleted, older backups can no longer be rolled forward. A recovery window of "0s" protects no backup`,
 	recovery.CostKeepNewest: "not required by the recovery guarantee; retained only by keep_newest",
 	recovery.CostMargin:     "not required by the recovery guarantee; retained only by margin",
 	recovery.CostUnsaved: "not required for recovery, but they or older segments were never saved, so archive them first. " +

@@ -62,7 +62,7 @@ func (d Disk) Fault(target string) (finding.Finding, bool) {
 		f.Remedy = "Look for disk errors in the system log. Repair the file system, and mount it for writing." + page
 	case d.lacksInodes() && d.Percent() < finding.CriticalPercent: // some file systems make inodes from free space
 		f = finding.New(finding.DiskFilling, "%s has %d of %d inodes free, and each new file needs one", d.describe(), d.Inodes.Free, d.Inodes.Total)
-		f.Remedy = "Enlarge it, or remove small files such as old FDC and trace files, but do not delete log by hand." + page
+		f.Remedy = "Enlarge the disk, or remove small files such as old FDC and trace files, but do not delete log by hand." + page
 	default:
 		return f, false
 	}
@@ -143,24 +143,24 @@ func (d Disk) describe() string {
 
 // remedy returns "" if that of the catalog applies.
 func (d Disk) remedy() string {
-	const page = " Then `mqhk run` measures it again. See docs/disk-full.md#other-disks."
+	const page = " Then `mqhk run` measures the disk again. See docs/disk-full.md#other-disks."
 	if d.Replica {
-		return "Enlarge it, or record media images on the active instance. Do not delete the log of a replica." + page
+		return "Enlarge the disk, or record media images on the active instance. Do not delete the log of a replica." + page
 	}
 	switch d.firstRole() {
 	case Log:
 		return ""
 	case Data:
-		return "Enlarge it, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting log does not help. See docs/guides/diagnostics.md#queues."
+		return "Enlarge the disk, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting log does not help. See docs/guides/diagnostics.md#queues."
 	case Errors:
-		return "Enlarge it, or move dumps and traces away. To delete newer FDC files, lower fdc_age." + page
+		return "Enlarge the disk, or move dumps and traces away. To delete newer FDC files, lower fdc_age." + page
 	case Trace:
-		return "Enlarge it, or end the trace and move its files away. To delete newer ones, lower trace_age." + page
+		return "Enlarge the disk, or end the trace and move its files away. To delete newer trace files, lower trace_age." + page
 	case State:
-		return "Enlarge it or remove other files, but none in the state directory." + page
+		return "Enlarge the disk or remove other files, but do not remove any file in the state directory." + page
 	}
 	if !slices.ContainsFunc(d.Roles, Role.IsStore) {
-		return "Enlarge it or remove other files, but no manifests: a restore needs them." + page
+		return "Enlarge the disk or remove other files, but do not remove manifests: a restore needs them." + page
 	}
-	return "Enlarge it, or run `mqhk archive prune {target}` to see which copies can be deleted, and repeat it with --apply. Do not delete copies by hand." + page
+	return "Enlarge the disk, or run `mqhk archive prune {target}` to see which copies can be deleted, and repeat it with --apply. Do not delete copies by hand." + page
 }

@@ -346,7 +346,7 @@ func (i Images) activeLogObjection(disk Disk) string {
 	room := max(log.Size-log.Held, 0)
 	switch {
 	case log.Unit != "" && i.Content >= room:
-		return fmt.Sprintf("the %s leaves only %s of the active log, so they could fill it", log.Unit, humanize.Bytes(room))
+		return fmt.Sprintf("the %s leaves only %s of the active log, so the images could fill it", log.Unit, humanize.Bytes(room))
 	case i.HasRolledBack && !i.hasEnoughNewLog() && disk.FitsBesideReserve(i.Bytes):
 		return fmt.Sprintf("MQ rolled back a unit of work during the last images; mqhk tries again when applications have logged %s",
 			humanize.BytesUp(minNewLogFactor*i.Bytes))

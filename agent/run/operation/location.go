@@ -40,7 +40,7 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 	case c.move != "":
 		return refuse(c.move, "If the log was not moved on purpose, correct the link or mount.")
 	case c.impersonated != "":
-		return refuse(fmt.Sprintf("its QMID no longer tells it from %s, so it could add and prune that target's copies", c.impersonated),
+		return refuse(fmt.Sprintf("its QMID no longer distinguishes it from %s, so it could add and prune that target's copies", c.impersonated),
 			"Unless it was restored from a backup of "+c.impersonated+", check the connection and the host.")
 	case len(c.sharing) > 0:
 		return refuse(c.current.RealPath+" is also the log directory of "+c.objection.problem, c.objection.step)

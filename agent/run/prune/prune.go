@@ -55,7 +55,7 @@ type Options struct {
 var ErrRangesUnknown = errors.New("cannot prune: the log ranges required for recovery are unknown")
 
 // ErrNotApplicable means that the target is healthy, but has no required ranges on this host.
-var ErrNotApplicable = fmt.Errorf("%w on a standby, where the active instance's host must prune, and for a circular log", ErrRangesUnknown)
+var ErrNotApplicable = fmt.Errorf("%w on a standby and for a circular log; for a standby, prune on the host of the active instance", ErrRangesUnknown)
 
 // Step is what a prune does with a copy.
 type Step string

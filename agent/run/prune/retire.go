@@ -300,7 +300,7 @@ func (c storedCopy) decideRetired(retired, now time.Time, step Step) Decision {
 	case c.Unauthenticated:
 		return c.decision("it is not authenticated; " + store.AdoptionAdvice(c.Copy.Store))
 	case !isMarked && c.unidentified != "":
-		return c.decision(c.unidentifiedReason() + ", and then retire this one again")
+		return c.decision(c.unidentifiedReason() + ", and then repeat the retirement")
 	case !isMarked && step == Delete:
 		return c.decision("it has no mark, so another host may need it; if not, retire the target again")
 	}
@@ -327,7 +327,7 @@ func (c storedCopy) decideRetired(retired, now time.Time, step Step) Decision {
 }
 
 func (c storedCopy) unidentifiedReason() string {
-	return "target " + c.unidentified + " may be the same queue manager; run it until it has saved something"
+	return "target " + c.unidentified + " may be the same queue manager; run that target until it has saved something"
 }
 
 // isOfHost reports whether a document may be about other queue managers too. The first target of

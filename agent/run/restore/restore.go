@@ -256,7 +256,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, kind := range []recovery.RangeKind{recovery.DataBackup, recovery.Replay} {
 		if noted, _ := selectRequired(restorable, snap, kind); r.For != recovery.RangeUnknown && snap.Inventories[0].Requires(kind) && len(noted) > len(required) {
-			r.Log.Warn("a note needs more of the log; to roll a restored backup forward, restore with --needed", "target", r.Target.Name, "note", kind.String())
+			r.Log.Warn("a note needs older log too; to roll a restored backup forward, restore with --needed", "target", r.Target.Name, "note", kind.String())
 		}
 	}
 	for _, gap := range unavailable {

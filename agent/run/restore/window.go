@@ -39,7 +39,7 @@ func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, resto
 		return wanted, nil
 	}
 	if r.For != recovery.RangeUnknown {
-		r.Log.Warn("the recovery window has more of the log; to roll a restored backup forward, restore with --needed", "target", r.Target.Name)
+		r.Log.Warn("the recovery window needs older log too; to roll a restored backup forward, restore with --needed", "target", r.Target.Name)
 		return wanted, nil
 	}
 	space, err := r.LogSpace(ctx, r.Target)

@@ -68,9 +68,9 @@ func (p *planner) chooseCopy() int {
 // keepOtherCopy keeps the data sets of the copy that is not pruned in this run, so that a
 // run never deletes both copies of an archive log.
 func (p *planner) keepOtherCopy(logIndex int) {
-	explanation := fmt.Sprintf("not needed for recovery; this run prunes only copy %d, so it is left for a later run", p.logCopy)
+	explanation := fmt.Sprintf("not needed for recovery; this run removes only copy %d, so it is left for a later run", p.logCopy)
 	if p.request.Config.Int(deleteCopySetting) != 0 {
-		explanation = fmt.Sprintf("not needed for recovery; the task prunes only copy %d", p.logCopy)
+		explanation = fmt.Sprintf("not needed for recovery; the task removes only copy %d", p.logCopy)
 	}
 	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
 		if p.facts.Logs[logIndex].DataSet(i).Copy != p.logCopy {
