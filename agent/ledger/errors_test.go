@@ -116,7 +116,7 @@ func TestDatabaseErrors(t *testing.T) {
 				t.Errorf("OpenReadOnly after Open returned %v, want an error for version 6", readErr)
 			}
 			return err
-		}, nil, "use an empty state directory"},
+		}, nil, "#recovering-the-ledger"},
 		{"no ledger", func(t *testing.T) error {
 			_, err := OpenReadOnly(ctx, stateDir(t), Options{})
 			return err
@@ -166,6 +166,38 @@ func TestDatabaseErrors(t *testing.T) {
 				t.Errorf("got error %v, want %v containing %q", err, test.want, test.wantText)
 			}
 		})
+	}
+}
+
+// A process that is killed leaves its last commits in SQLite's write-ahead log. A refusal must not
+// move them into the database.
+func TestRefusalAfterCrashChangesNothing(t *testing.T) {
+	sqliteOnly(t)
+	if sqlitedriver.JournalMode != "WAL" {
+		t.Skip("the driver has no write-ahead log")
+	}
+	running := stateDir(t)
+	_, err := mustOpen(t, running, Options{}).db.Exec("PRAGMA user_version = 99")
+	must(t, err)
+	crashed := stateDir(t)
+	must(t, os.Mkdir(crashed, 0o700))
+	files := map[string][]byte{}
+	for _, name := range []string{FileName, FileName + "-wal"} {
+		content, err := os.ReadFile(filepath.Join(running, name))
+		must(t, err)
+		must(t, os.WriteFile(filepath.Join(crashed, name), content, 0o600))
+		files[name] = content
+	}
+
+	for _, open := range []func(context.Context, string, Options) (*Ledger, error){Open, OpenReadOnly} {
+		if _, err := open(t.Context(), crashed, Options{}); !errors.As(err, new(*sqlite.VersionError)) {
+			t.Fatalf("got %v, want a version error", err)
+		}
+		for name, want := range files {
+			if got, err := os.ReadFile(filepath.Join(crashed, name)); !bytes.Equal(got, want) {
+				t.Fatalf("%s has changed (error %v)", name, err)
+			}
+		}
 	}
 }
 

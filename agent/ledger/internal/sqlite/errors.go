@@ -28,8 +28,8 @@ type VersionError struct {
 
 func (e *VersionError) Error() string {
 	if e.Found < Version {
-		return fmt.Sprintf("the ledger has schema version %d, which this mqhk cannot read; list its holds and notes with the mqhk that wrote it, "+
-			"then use an empty state directory or database and add them again", e.Found)
+		return fmt.Sprintf("the ledger has schema version %d, which is older than that of any release; "+
+			"list its holds and notes with the mqhk that wrote it, and %s", e.Found, recoveryAdvice)
 	}
 	return fmt.Sprintf("the ledger has schema version %d, but this mqhk supports up to %d; "+
 		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, Version)

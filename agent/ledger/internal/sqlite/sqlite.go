@@ -39,6 +39,7 @@ type Options struct {
 	Pragmas []string
 
 	immutable bool // read the file without locks or a write-ahead log (WAL)
+	keepsWAL  bool // do not move the WAL into the database on close
 }
 
 // Open opens the database in dir. If
@@ -54,6 +55,9 @@ func Open(ctx context.Context, dir string, options Options, initialize func(*sql
 			return nil, err
 		}
 	}
+	if err := refuseWithWAL(ctx, path, options); err != nil {
+		return nil, err
+	}
 	db, err := connect(path, options)
 	if err != nil {
 		return nil, err
@@ -62,6 +66,25 @@ func Open(ctx context.Context, dir string, options Options, initialize func(*sql
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
+}
+
+// refuseWithWAL returns the error of [checkVersion] for a database that has a WAL and must be
+// refused. An ordinary connection would change that database, because it moves the WAL into it.
+func refuseWithWAL(ctx context.Context, path string, options Options) error {
+	if isEmpty(path + "-wal") {
+		return nil
+	}
+	options.keepsWAL = true
+	db, err := connect(path, options)
+	if err != nil {
+		return err
+	}
+	defer db.Close()
+	err = checkVersion(ctx, db)
+	if errors.As(err, new(*VersionError)) || errors.Is(err, ErrNotLedger) || errors.Is(err, ErrCorrupt) {
+		return err
+	}
+	return nil // an ordinary connection reports any other error, or copes with it
 }
 
 // PrepareDir creates dir durably unless it exists, and checks its owner and mode.
@@ -154,6 +177,9 @@ func OpenReadOnly(ctx context.Context, dir string, options Options) (ReadOnlyDB,
 	if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
 		return ReadOnlyDB{}, ErrNotExist
 	}
+	if err := refuseWithWAL(ctx, path, options); err != nil {
+		return ReadOnlyDB{}, err
+	}
 	options.Pragmas = append(slices.Clip(options.Pragmas), "query_only(1)")
 	db, err := connectReadOnly(ctx, path, options)
 	diskFull := errors.Is(err, ErrFull)
@@ -221,6 +247,9 @@ func dataSourceName(path string, options Options) string {
 	query.Add("_pragma", "trusted_schema(0)")
 	for _, pragma := range options.Pragmas {
 		query.Add("_pragma", pragma)
+	}
+	if options.keepsWAL {
+		query.Set("mode", "ro")
 	}
 	if options.immutable {
 		query.Set("immutable", "1")
