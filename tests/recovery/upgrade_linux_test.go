@@ -21,6 +21,20 @@ import (
 // of the log is part of its incarnation.
 const upgradeSite = "/tmp/mqhk-upgrade"
 
+// upgradeArchives lists the archives in testdata/upgrade, and the scripts that run with each. The
+// site of each release stays, because its copies must stay restorable. Only the previous version
+// needs the scripts "previous" and "transcripts".
+var upgradeArchives = []struct {
+	name    string
+	scripts []string
+}{
+	{"site-0.3.0", []string{"site", "backups", "previous"}},
+	{"transcripts-0.3.0", []string{"transcripts"}},
+	{"site-0.1.0-0.3.0", []string{"site", "checksums"}},
+	{"site-0.2.0", []string{"site", "backups"}},
+	{"site-0.1.0", []string{"site"}},
+}
+
 func TestUpgrade(t *testing.T) {
 	// The same test may run in another checkout. The lock is on the parent directory, because a
 	// lock file would stay, and another user could not open it.
@@ -42,7 +56,7 @@ func TestUpgrade(t *testing.T) {
 	}
 
 	params := harness.ScriptParams(t)
-	params.Dir = "testdata/upgrade"
+	params.Dir = ""
 	setup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		if err := os.RemoveAll(upgradeSite); err != nil { // left by a killed test
@@ -53,12 +67,23 @@ func TestUpgrade(t *testing.T) {
 		}
 		env.Defer(func() { os.RemoveAll(upgradeSite) })
 		env.Setenv("SITE", upgradeSite)
-		env.Setenv("FIXTURES", fixtures)
 		env.Setenv("GOPROXY", "off")
 		for i, value := range strings.Split(string(goValues), "\n")[:len(goVariables)] {
 			env.Setenv(goVariables[i], value)
 		}
 		return setup(env)
 	}
-	harness.RunScriptsWith(t, params)
+	for _, archive := range upgradeArchives {
+		t.Run(archive.name, func(t *testing.T) {
+			withArchive := params
+			for _, script := range archive.scripts {
+				withArchive.Files = append(withArchive.Files, filepath.Join(fixtures, script+".txtar"))
+			}
+			withArchive.Setup = func(env *testscript.Env) error {
+				env.Setenv("ARCHIVE", filepath.Join(fixtures, archive.name+".tar.gz"))
+				return params.Setup(env)
+			}
+			harness.RunScriptsWith(t, withArchive)
+		})
+	}
 }
