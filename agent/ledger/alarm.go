@@ -33,7 +33,8 @@ type Alarm struct {
 	Error   string       `json:"error"`
 }
 
-// Alarms returns the alarms that have not been cleared, oldest first.
+// Alarms returns the alarms that have not been cleared, oldest first. They never expire and are
+// never rewritten, so any earlier version may have recorded them.
 func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	alarms, err := activeAlarms(ctx, l.db)
 	if err != nil {

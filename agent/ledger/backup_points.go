@@ -32,19 +32,9 @@ func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManage
 	})
 }
 
-// ensureManagerTable adds a table with a JSON text for each queue manager to an older ledger.
-// Older versions can ignore it.
+// ensureManagerTable is [writeTx.ensureTable] for a table with a JSON text for each queue manager.
 func (w *writeTx) ensureManagerTable(name string) error {
 	return w.ensureTable(name, "target TEXT NOT NULL, queue_manager TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (target, queue_manager)")
-}
-
-func (w *writeTx) ensureTable(name, columns string) error {
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, name)
-	if err != nil || exists {
-		return err
-	}
-	_, err = w.exec("CREATE TABLE " + name + " (" + columns + ")")
-	return err
 }
 
 // backupPoints returns the backup points of a target as rows of its history.
@@ -93,7 +83,8 @@ func (l *Ledger) PromisedSegments(ctx context.Context, target string) ([]string,
 }
 
 // unneededSegments returns what versions before 0.3.0 have recorded for min_age, with one segment
-// for each run. Without it, an upgrade would keep the log for twice as long.
+// for each run. Without it, an upgrade would keep the log for twice as long. The rows of a target
+// stay until a run records its backup points, and 0.3.0 may never have done so.
 func (l *Ledger) unneededSegments(ctx context.Context, target string) ([]agentstate.Observation, error) {
 	scan := func(rows *sql.Rows) (agentstate.Observation, error) {
 		o := agentstate.Observation{Kind: agentstate.UnneededKind}

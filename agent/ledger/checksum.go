@@ -27,9 +27,8 @@ type Checksum struct {
 	IsMigrated bool `json:"is_migrated,omitempty"`
 }
 
-// createChecksumTable adds the table to a ledger of 0.1.0, which can ignore it.
-const createChecksumTable = `CREATE TABLE checksum (queue_manager TEXT NOT NULL, segment TEXT NOT NULL,
-	seq BIGINT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (queue_manager, segment, seq, body))`
+const checksumColumns = `queue_manager TEXT NOT NULL, segment TEXT NOT NULL,
+	seq BIGINT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (queue_manager, segment, seq, body)`
 
 // checksumRow is a checksum and the audit log row with which it expires.
 type checksumRow struct {
@@ -46,14 +45,8 @@ func (l *Ledger) RecordChecksum(ctx context.Context, queueManager string, c Chec
 		return fmt.Errorf("%s: %w", op, err)
 	}
 	return l.update(ctx, op, func(w *writeTx) error {
-		exists, err := l.hasTable(ctx, w.tx, "checksum")
-		if err != nil {
+		if err := w.ensureTable("checksum", checksumColumns); err != nil {
 			return err
-		}
-		if !exists {
-			if _, err := w.exec(createChecksumTable); err != nil {
-				return err
-			}
 		}
 		rows := []checksumRow{{c, w.tip.Seq}}
 		for _, ofSegment := range migrated {
@@ -145,6 +138,9 @@ func (l *Ledger) unmigratedChecksums(ctx context.Context, queueManager string) (
 
 // checksumsFromOutcomes reads the checksums that 0.1.0 recorded, which are only in the evidence
 // of its archive actions. It recorded none for documents.
+//
+// They move to the table only with the next copy of their queue manager. So a ledger that later
+// versions have used for months can still have them nowhere else.
 func (l *Ledger) checksumsFromOutcomes(ctx context.Context, queueManager string) (map[string][]checksumRow, error) {
 	var archived []checksumRow
 	err := l.forEachArchived(ctx, queueManager, func(_ string, o outcome) {

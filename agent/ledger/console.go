@@ -36,7 +36,7 @@ func (l *Ledger) SaveConsoleExcerpt(ctx context.Context, name string, excerpt []
 		return err
 	}
 	return l.update(ctx, "saving console messages", func(w *writeTx) error {
-		if err := w.ensureConsoleTable(); err != nil {
+		if err := w.ensureTable("console_excerpt", "name TEXT PRIMARY KEY, at BIGINT NOT NULL, body BYTEA NOT NULL"); err != nil {
 			return err
 		}
 		if _, err := w.exec("DELETE FROM console_excerpt WHERE name = ? OR at < ?", name, toNanos(w.leaseNow.Add(-consoleRetention))); err != nil {
@@ -45,14 +45,4 @@ func (l *Ledger) SaveConsoleExcerpt(ctx context.Context, name string, excerpt []
 		_, err := w.exec("INSERT INTO console_excerpt (name, at, body) VALUES (?, ?, ?)", name, toNanos(w.leaseNow), body)
 		return err
 	})
-}
-
-// ensureConsoleTable adds the table to an older ledger. Older versions can ignore it.
-func (w *writeTx) ensureConsoleTable() error {
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, "console_excerpt")
-	if err != nil || exists {
-		return err
-	}
-	_, err = w.exec("CREATE TABLE console_excerpt (name TEXT PRIMARY KEY, at BIGINT NOT NULL, body BYTEA NOT NULL)")
-	return err
 }

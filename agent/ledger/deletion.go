@@ -62,6 +62,8 @@ type SegmentDetails struct {
 
 // Deletions returns the deletions that match the target and the period of filter, including
 // those of runs that were killed. It returns an *IntegrityError if a row that it reads was changed.
+//
+// The rows of 0.1.0 lack some fields. No upgrade rewrites the audit log, so they stay until they expire.
 func (l *Ledger) Deletions(ctx context.Context, filter Filter) (DeletionList, error) {
 	list, err := l.deletions(ctx, filter)
 	if err != nil {

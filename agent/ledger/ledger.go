@@ -227,7 +227,19 @@ func (l *Ledger) Close() error {
 	return nil
 }
 
-// hasTable reports whether the ledger has a table that 0.1.0 did not create.
+// ensureTable creates a table that an older ledger lacks. The schema version stays the same,
+// because an older mqhk on another host can ignore the table.
+func (w *writeTx) ensureTable(name, columns string) error {
+	exists, err := w.ledger.hasTable(w.ctx, w.tx, name)
+	if err != nil || exists {
+		return err
+	}
+	_, err = w.exec("CREATE TABLE " + name + " (" + columns + ")")
+	return err
+}
+
+// hasTable reports whether the ledger has a table that was added after 0.1.0. Every version creates
+// such a table only when it first writes to it, so the last version to use a ledger proves nothing.
 func (l *Ledger) hasTable(ctx context.Context, q querier, name string) (bool, error) {
 	if _, exists := l.knownTables.Load(name); exists {
 		return true, nil

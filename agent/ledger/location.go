@@ -87,7 +87,7 @@ func (l *Ledger) RecordLogLocation(ctx context.Context, location LogLocation) er
 		return err
 	}
 	return l.update(ctx, "recording the location of the log of "+location.Target, func(w *writeTx) error {
-		if err := w.ensureLocationTable(); err != nil {
+		if err := w.ensureTable("log_location", "target TEXT PRIMARY KEY, real_path TEXT NOT NULL, body TEXT NOT NULL"); err != nil {
 			return err
 		}
 		if location.AcceptedBy != "" {
@@ -99,14 +99,4 @@ func (l *Ledger) RecordLogLocation(ctx context.Context, location LogLocation) er
 			ON CONFLICT (target) DO UPDATE SET real_path = excluded.real_path, body = excluded.body`, location.Target, location.RealPath, string(body))
 		return err
 	})
-}
-
-// ensureLocationTable adds the table to a ledger of 0.1.0, which can ignore it.
-func (w *writeTx) ensureLocationTable() error {
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, "log_location")
-	if err != nil || exists {
-		return err
-	}
-	_, err = w.exec("CREATE TABLE log_location (target TEXT PRIMARY KEY, real_path TEXT NOT NULL, body TEXT NOT NULL)")
-	return err
 }

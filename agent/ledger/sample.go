@@ -67,7 +67,7 @@ func samplesOf(t record.Target) map[series]int64 {
 		after := t.LogSpace.Used()
 		samples[trendSeries(DiskUsed, "")] = max(t.UsedBefore, after)
 	}
-	for _, g := range t.DeclaredGauges() {
+	for _, g := range t.Gauges {
 		hasTrend := g.Trend.Name != "" && g.Trend.Name != DiskUsed && g.Trend.Name != LogSize
 		for o, value := range t.Values(g) {
 			if g.History != "" {

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // smdsRecord returns the record of a run on a queue-sharing group in which the shared
@@ -20,6 +21,11 @@ func smdsRecord(id string, at time.Time, used int) record.Record {
 	r.Targets = r.Targets[:1]
 	t := &r.Targets[0]
 	t.Name, t.Platform, t.Observed, t.Segments = "QSG1", "zos", at.Format(time.RFC3339), nil
+	t.Gauges = []sdk.Gauge{
+		{Kind: "data-set", Attribute: "used_blocks", History: "smds-used"},
+		{Kind: "data-set", Attribute: "extents", History: "smds-extents"},
+		{Kind: "data-set", Attribute: "used_percent", Trend: sdk.Trend{Name: "smds-use"}},
+	}
 	t.Objects = []record.Object{
 		{Kind: "data-set", Name: "APPSTR1", Owner: "QMA1", Attributes: map[string]string{"used_blocks": fmt.Sprint(used), "extents": "3", "name": "MQP.QMA1.APPSTR1.SMDS"}},
 		{Kind: "structure", Name: "APPSTR1", Attributes: map[string]string{"size_used": "43"}},
@@ -88,8 +94,7 @@ func TestDailySample(t *testing.T) {
 	}
 }
 
-// Without declared gauges, only the attributes of 0.1.0 become samples, and only from a successful
-// observation of a z/OS target.
+// Only the declared gauges become samples, and only from a successful observation.
 func TestSampledMetrics(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})
 	at := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
@@ -102,7 +107,7 @@ func TestSampledMetrics(t *testing.T) {
 	for name, change := range map[string]func(*record.Target){
 		"no observation time": func(t *record.Target) { t.Observed = "" },
 		"task failed":         func(t *record.Target) { t.Error = "killed" },
-		"another platform":    func(t *record.Target) { t.Platform = "ibmi" },
+		"no gauges":           func(t *record.Target) { t.Gauges = nil },
 	} {
 		r := smdsRecord(name, at.Add(time.Hour), 99)
 		change(&r.Targets[0])

@@ -90,8 +90,7 @@ func (w *writeTx) putWatch(watch record.Watch) error {
 	return err
 }
 
-// ensureWatchTable adds the table to a ledger of 0.1.0. The schema version stays the same,
-// because 0.1.0 on another host can ignore the table.
+// ensureWatchTable is like [writeTx.ensureTable], and fills the new table.
 func (w *writeTx) ensureWatchTable() error {
 	exists, err := w.ledger.hasTable(w.ctx, w.tx, "watch")
 	if err != nil || exists {
@@ -113,7 +112,8 @@ func (w *writeTx) ensureWatchTable() error {
 }
 
 // watchesFromRuns returns a watch without any evidence for each target on which a policy has
-// run. It stands in for the table in a ledger of 0.1.0.
+// run. It stands in for the table in a ledger of 0.1.0 in which no later version has recorded a
+// run. Without it, a target could leave the configuration unnoticed.
 func watchesFromRuns(ctx context.Context, q querier) (map[string]record.Watch, error) {
 	watches := map[string]record.Watch{}
 	err := forEachRow(ctx, q, func(rows *sql.Rows) error {

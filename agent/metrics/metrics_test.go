@@ -100,6 +100,10 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 			ReadBack: &record.ReadBack{Segments: 2, Bytes: 200, BytesFreed: 700},
 			LogSpace: &disk.Space{Size: 1000, Free: 250},
 			Findings: []finding.Finding{{Code: finding.NotSaved, Severity: finding.Warning}},
+			Gauges: []sdk.Gauge{
+				{Kind: "structure", Attribute: "backup_age_seconds", Unit: sdk.UnitAge, Metric: sdk.Metric{Name: "cf_backup", Label: "structure", Help: "The last backup."}},
+				{Kind: "data-set", Attribute: "extents_left", Metric: sdk.Metric{Name: "smds_extents_left", Label: "structure", Lowest: true, Help: "Extents left."}},
+			},
 			Objects: []record.Object{
 				{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "660"}},
 				{Kind: "data-set", Name: "APP1", Owner: "QM01", Attributes: map[string]string{"extents_left": "7"}},

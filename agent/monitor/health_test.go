@@ -109,13 +109,14 @@ func TestRecoverabilityOf(t *testing.T) {
 	for name, tasks := range map[string][]record.Target{
 		"not-assessed": {
 			{NoLog: true, Error: "x"},
+			{Plugin: "cfbackup", NoLog: true, Objects: []record.Object{{Kind: "recovery", Verdict: "no"}}}, // no structure is recoverable
 			{NoLog: true, Findings: list(critical(finding.SegmentMissing, ""))},
 			{Findings: list(about(finding.CircularLog, ""))},
 		},
 		"yes": {
 			{Recovery: ready, Findings: list(about(finding.StructureFailed, ""), warning(finding.NoRoomToRestore, ""))},
 			{Recovery: stored, Findings: noStore},
-			{Plugin: "cfbackup", Objects: []record.Object{{Kind: "recovery", Verdict: "yes"}, {Kind: "structure"}}},
+			{NoLog: true, Objects: []record.Object{{Recoverable: "yes"}, {Kind: "structure"}}},
 		},
 		"after-restore": {
 			{Recovery: stored},
@@ -126,15 +127,14 @@ func TestRecoverabilityOf(t *testing.T) {
 			{Recovery: ready, Error: "x"},
 			{NoLog: true, ReportsRecovery: true, Error: "x"},
 			{Recovery: ready, Findings: list(about(finding.NoResponse, ""))},
-			{Plugin: "cfbackup", Objects: []record.Object{{Kind: "recovery", Verdict: "unknown"}}},
-			{Plugin: "cfbackup", NoLog: true, Error: "x"},
+			{Plugin: "cfbackup", NoLog: true, Error: "x"}, // a record of 0.3.0
 			{Objects: []record.Object{{Recoverable: "yes"}, {Recoverable: "perhaps"}}},
 			{Objects: []record.Object{{Recoverable: "yes"}}, NoLog: true, Error: "x"},
 		},
 		"no": {
 			{Recovery: mediaRecovery("impossible"), Findings: noStore},
 			{Recovery: mediaRecovery("impossible"), Findings: list(about(finding.NoResponse, ""))},
-			{Plugin: "cfbackup", Objects: []record.Object{{Kind: "structure"}, {Kind: "recovery", Verdict: "no"}, {Kind: "recovery", Verdict: "yes"}}},
+			{NoLog: true, Objects: []record.Object{{Kind: "structure"}, {Recoverable: "no"}, {Recoverable: "yes"}}},
 			{Recovery: ready, Segments: []record.Segment{{}}, Objects: []record.Object{{Recoverable: "no"}}},
 			{Recovery: mediaRecovery("impossible"), Segments: []record.Segment{{}}, Objects: []record.Object{{Recoverable: "yes"}}},
 			{Recovery: ready, Findings: list(critical(finding.NoRoomToRestore, ""))},

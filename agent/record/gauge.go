@@ -7,14 +7,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// DeclaredGauges returns the gauges of the task's plugin. Callers must not modify them.
-func (t Target) DeclaredGauges() []sdk.Gauge {
-	if len(t.Gauges) == 0 {
-		return t.impliedGauges()
-	}
-	return t.Gauges
-}
-
 // Values returns the objects that have a value for a gauge, each with that value.
 func (t Target) Values(g sdk.Gauge) iter.Seq2[Object, int64] {
 	return func(yield func(Object, int64) bool) {
@@ -38,14 +30,11 @@ func (t Target) DeclaredRecoverability() []sdk.Recoverability {
 			answers = append(answers, o.Recoverable)
 		}
 	}
-	if len(answers) == 0 {
-		return t.impliedRecoverability()
-	}
 	return answers
 }
 
 // ReportsOnRecovery reports whether the task counts for the recoverability of its target: it covers
 // the log, its plugin declares so, or the plugin has given an answer, as those of 0.3.0 do.
 func (t Target) ReportsOnRecovery() bool {
-	return t.ReportsRecovery || !t.HasNoLog() || len(t.DeclaredRecoverability()) > 0
+	return t.ReportsRecovery || t.impliesReportsRecovery() || !t.HasNoLog() || len(t.DeclaredRecoverability()) > 0
 }

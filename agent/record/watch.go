@@ -81,7 +81,8 @@ type Watch struct {
 	WasRetired time.Time `json:"was_retired,omitzero"`
 }
 
-// UnmarshalJSON also reads the disks of a watch of 0.2.0.
+// UnmarshalJSON also reads the disks of a watch of 0.2.0, which stays in the ledger until a later
+// version watches that target. Without them, a target with a full disk would be ok until then.
 func (w *Watch) UnmarshalJSON(data []byte) error {
 	type current Watch
 	var stored struct {
@@ -105,7 +106,8 @@ func (w *Watch) UnmarshalJSON(data []byte) error {
 }
 
 // MembersSeenRunning returns SeenRunning. A watch of 0.2.0 has no such list, but it has checked
-// the active logs of each member that was running.
+// the active logs of each member that was running. Only a watch that succeeds adds the list, so
+// a group that 0.3.0 could not reach still lacks it.
 func (w Watch) MembersSeenRunning() []string {
 	if w.SeenRunning != nil || w.Platform != mq.ZOS {
 		return w.SeenRunning

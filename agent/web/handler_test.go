@@ -26,6 +26,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/archive"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // site is a daemon that is set up but does not run its schedules. The tests write its runs
@@ -289,6 +290,10 @@ func TestStructureCharts(t *testing.T) {
 		for night := range 2 {
 			r := nightly("QM00000", night)
 			r.Platform = "zos"
+			r.Gauges = []sdk.Gauge{
+				{Kind: "structure", Attribute: "backup_age_seconds", Unit: sdk.UnitAge, Trend: sdk.Trend{Name: "backup-age", Title: "Backup age"}},
+				{Kind: "data-set", Attribute: "used_percent", Unit: sdk.UnitPercent, Trend: sdk.Trend{Name: "smds-use", Title: "Fullest SMDS", Full: 100}},
+			}
 			for i := range 5 {
 				name := fmt.Sprint("APP", i)
 				r.Objects = append(r.Objects,

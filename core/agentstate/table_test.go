@@ -10,8 +10,8 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The tables are those of 0.1.0, which its plugins read and its transcripts contain.
-func TestTablesOfFirstRelease(t *testing.T) {
+// The tables are those of 0.3.0, which its plugins read and its transcripts contain.
+func TestTablesOfPreviousRelease(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 500, time.UTC)
 	checkTable(t, "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-28T02:00:00.0000005Z,,LIB,AMQA000001,\"case 1, 2\"\n",
 		[]Hold{{On: "QM1", ID: "7", Since: at, Library: "LIB", Segment: "AMQA000001", Reason: "case 1, 2"}},

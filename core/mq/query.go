@@ -208,7 +208,7 @@ func (q Query) IsOptional() bool {
 	switch q.Language {
 	case Zeroed, Space:
 		return true
-	case CTL: // the role for disaster recovery, which the collector of 0.1.0 does not record
+	case CTL: // the role for disaster recovery, which the example transcripts of 0.3.0 lack
 		return strings.HasPrefix(q.Text, "dspmq ") && strings.HasSuffix(q.Text, " -o all")
 	case SQL:
 		service, _, _ := strings.Cut(q.Text, " ")

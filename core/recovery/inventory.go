@@ -99,9 +99,6 @@ type Segment struct {
 	Opened      string    `json:"opened,omitzero"`      // time of the first entry on the system's clock; for display only
 	Fingerprint string    `json:"fingerprint,omitzero"` // attributes such as size and inode, which must be unchanged at deletion
 	Pin         string    `json:"pin,omitzero"`         // why the platform still needs it, such as a lagging remote journal; usually empty
-
-	// Deprecated: it is no longer set. See [Inventory.Backups].
-	UnneededSince time.Time `json:"unneeded_since,omitzero"`
 }
 
 // RangeKind is the purpose of a [RequiredRange].

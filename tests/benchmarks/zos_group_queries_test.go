@@ -70,7 +70,10 @@ func moveToLedger(tb testing.TB, g *zos.Group, state string) {
 	// Each chunk is one earlier run, with one sample per data set.
 	for samples := range slices.Chunk(g.History, len(g.DataSets)) {
 		at := samples[0].At.Format(time.RFC3339)
-		target := record.Target{Name: g.Name, Platform: "zos", Observed: at}
+		target := record.Target{Name: g.Name, Platform: "zos", Observed: at, Gauges: []sdk.Gauge{
+			{Kind: "data-set", Attribute: "used_blocks", History: "smds-used"},
+			{Kind: "data-set", Attribute: "extents", History: "smds-extents"},
+		}}
 		for i, s := range samples {
 			extents := g.DataSets[i].Catalog.Extents.Value
 			if i == len(samples)-1 {

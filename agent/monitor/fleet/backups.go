@@ -22,7 +22,7 @@ type backup struct {
 // backupsOf returns the backups that a task has seen or taken at the given time.
 func backupsOf(t record.Target, at time.Time) []backup {
 	var backups []backup
-	for _, g := range t.DeclaredGauges() {
+	for _, g := range t.Gauges {
 		if g.Attribute != sdk.AttributeBackupAge || g.Metric.Name == "" {
 			continue
 		}

@@ -298,6 +298,7 @@ func TestRunOfAnotherPolicyIsEvidence(t *testing.T) {
 func TestBackupAgesWithoutRun(t *testing.T) {
 	backedUp := func(result record.Target, lateAfter string) record.Target {
 		attributes := map[string]string{sdk.AttributeBackupAge: "600", sdk.AttributeBackupLateAfter: lateAfter}
+		result.Gauges = groupGauges
 		result.Objects = []record.Object{{Kind: sdk.ObjectStructure, Name: "APP1", Attributes: attributes}}
 		result.Objects = append(result.Objects, record.Object{Kind: sdk.ObjectStructure, Name: "APP0", Attributes: map[string]string{sdk.AttributeBackupAge: "0"}})
 		return result

@@ -63,7 +63,7 @@ func (m Measurements) MarshalJSON() ([]byte, error) {
 func newMeasurements(t record.Target, observed time.Time) Measurements {
 	m := Measurements{LogSpace: t.LogSpace}
 	m.LogBytes, m.LogSegments = t.LogSize()
-	for _, g := range t.DeclaredGauges() {
+	for _, g := range t.Gauges {
 		if g.Metric.Name == "" {
 			continue
 		}

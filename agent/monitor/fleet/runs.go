@@ -140,7 +140,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 			}
 			r := newRun(rec, t, 0)
 			r.Objects = t.Objects
-			r.Gauges = t.DeclaredGauges()
+			r.Gauges = t.Gauges
 			r.Points = t.Recovery.Points
 			for _, f := range t.Findings {
 				if f.Severity == finding.Info {

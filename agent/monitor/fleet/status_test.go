@@ -124,10 +124,15 @@ func TestEvidenceExpires(t *testing.T) {
 	}
 }
 
+var groupGauges = []sdk.Gauge{
+	{Kind: "structure", Attribute: "backup_age_seconds", Unit: sdk.UnitAge, Metric: sdk.Metric{Name: "cf_backup", Label: "structure", StatusKey: "cf_backups", ResetBy: "BACKUP CFSTRUCT("}},
+	{Kind: "data-set", Attribute: "extents_left", Metric: sdk.Metric{Name: "smds_extents_left", Label: "structure", Lowest: true}},
+}
+
 func TestEvidenceAgesByClockOfTarget(t *testing.T) {
 	withSite(t, logs(nightly), func(s *site) {
 		old := time.Now().Add(-2 * day)
-		backup := record.Target{Observed: monitor.FormatTime(old), Objects: []record.Object{
+		backup := record.Target{Observed: monitor.FormatTime(old), Gauges: groupGauges, Objects: []record.Object{
 			{Kind: "structure", Name: "APP1", Attributes: map[string]string{"backup_age_seconds": "0"}},
 		}}
 		s.record(record.Run{Mode: "plan", Transcripts: []string{"east"}}, backup)
@@ -418,6 +423,7 @@ func TestAgents(t *testing.T) {
 func TestIncompleteRunKeepsMeasurements(t *testing.T) {
 	withSite(t, logs(nightly), func(s *site) {
 		measured := found(critical(finding.NoResponse, ""))
+		measured.Gauges = groupGauges
 		for _, left := range []string{"9", "7", "8", ""} {
 			measured.Objects = append(measured.Objects, record.Object{Kind: "data-set", Name: "APP1", Attributes: map[string]string{"extents_left": left}})
 		}

@@ -18,7 +18,7 @@ func (p fixedPlan) Plan(context.Context, sdk.Request, sdk.Host) (sdk.Plan, error
 	return sdk.Plan(p), nil
 }
 
-// A host of version 0.1.0 would ignore the ranges, and see a log without segments.
+// A host that has not asked for ranges would ignore them, and see a log without segments.
 func TestRangesAreSentOnlyOnRequest(t *testing.T) {
 	var plan fixedPlan
 	plan.Decision.Managers = []recovery.ManagerDecision{{Verdicts: make([]recovery.Verdict, 1)}}

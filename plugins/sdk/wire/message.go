@@ -39,7 +39,7 @@ type Message struct {
 	Method  string     `json:"method,omitzero"`
 	Request Request    `json:"request,omitzero"`
 	Action  sdk.Action `json:"action,omitzero"`
-	// AcceptsRanges allows the plugin to send Ranges. A host of version 0.1.0 would ignore them.
+	// AcceptsRanges allows the plugin to send Ranges. A plugin of 0.3.0 sends them only if it is set.
 	AcceptsRanges bool `json:"accepts_ranges,omitzero"`
 
 	Progress *string   `json:"progress,omitzero"`

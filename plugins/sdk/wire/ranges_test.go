@@ -6,7 +6,6 @@ import (
 	"math"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
@@ -49,8 +48,6 @@ func drawPlan(t *rapid.T) sdk.Plan {
 				s.ID.Name = "twice"
 			case 13:
 				s.State, s.Pin = recovery.Saved, "pinned"
-			case 14:
-				s.UnneededSince = time.Unix(1e9, 1).UTC() //nolint:staticcheck // older plugins still send it
 			case 15:
 				v.Kind = recovery.Keep
 			case 16:

@@ -63,13 +63,6 @@ On Linux, AIX and Windows, run "mqhk target record" on the host instead.`,
 			return nil
 		},
 	}
-	// A command line for the Multiplatforms collector of 0.1.0 may have flags that no longer exist.
-	cmd.SetFlagErrorFunc(func(cmd *cobra.Command, err error) error {
-		if strings.EqualFold(cmd.Flags().Arg(0), string(mq.Multiplatforms)) {
-			return cliutil.Usage(errNoMultiplatformsCollector)
-		}
-		return cmd.Parent().FlagErrorFunc()(cmd, err)
-	})
 	cmd.Flags().StringVar(&opts.QueueManager, "queue-manager", "", "queue manager `NAME` (required, except on z/OS: the member that "+
 		"the job connects to, default any member on its z/OS image)")
 	cmd.Flags().StringVar(&opts.Library, "library", "", "queue manager `LIBRARY` (ibmi; default QM followed by the name, if the name allows it)")
