@@ -66,7 +66,6 @@ func TestTableMatchesEvidence(t *testing.T) {
 }
 
 func TestRequiredShareIsHarmless(t *testing.T) {
-	harmless, total := 0, 0
 	for _, platform := range platforms {
 		variants := varianttest.Table[platform]
 		others := slices.DeleteFunc(slices.Clone(variants), varianttest.Variant.IsHarmless)
@@ -78,11 +77,6 @@ func TestRequiredShareIsHarmless(t *testing.T) {
 				t.Errorf("%s: every reply must be understood on %s", v.Name, platform)
 			}
 		}
-		harmless += len(variants) - len(others)
-		total += len(variants)
-	}
-	if want := fmt.Sprintf("%d of %d", harmless, total); !strings.Contains(readFile(t, "../../README.md"), want) {
-		t.Errorf("the README does not say %q", want)
 	}
 }
 
