@@ -17,7 +17,7 @@ builds:
     flags: [-trimpath]
     ldflags: ["-s -w -X main.release={{ .Version }}"]
     mod_timestamp: "{{ .CommitTimestamp }}"
-  # .ci/run sets MQHK_LINUX_AMD64_ONLY to skip the other platforms.
+  # Some CI steps set MQHK_LINUX_AMD64_ONLY to skip the other platforms.
   - <<: *build
     id: linux
     targets: [linux_arm64, linux_ppc64le, linux_s390x]

@@ -147,7 +147,7 @@ func TestLimits(t *testing.T) { //nolint:paralleltest // it takes much memory
 			}
 			s.usePlugin(orders{Excess: e.name, Waits: !s.isOff()}.String())
 			s.want(s.plan(), want)
-			if testrun.RunsIntegration() {
+			if testrun.RunsIntegration(t) {
 				s.useScript(fmt.Sprintf("#!%s\n%s;\n%s;\nprint 'succeeded: end'; exit 1", program.Require(t, "perl"), e.perl, wait))
 				s.want(s.plan(), want)
 			}

@@ -85,12 +85,15 @@ var newest = setup{os.Getuid(), "newest", "auto"}
 func forEachSetup(t *testing.T, test func(*testing.T, *site)) {
 	t.Helper()
 	users := []int{os.Getuid()}
-	if os.Getuid() == 0 && testrun.RunsIntegration() {
+	if os.Getuid() == 0 {
 		users = append(users, nobody)
 	}
 	for _, uid := range users {
 		for _, s := range []setup{{uid, "newest", "off"}, {uid, "newest", "auto"}, {uid, "abi-1", "required"}} {
 			t.Run(fmt.Sprintf("user %d,%s,%s", s.uid, s.landlock, s.sandbox), func(t *testing.T) {
+				if s.uid != os.Getuid() {
+					testrun.Integration(t)
+				}
 				t.Parallel()
 				test(t, newSite(t, s))
 			})

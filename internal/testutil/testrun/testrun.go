@@ -88,25 +88,35 @@ var integration bool
 // as a benchmark. Where all tests of a file are such tests, give the file that tag instead.
 func Integration(tb testing.TB) {
 	tb.Helper()
-	if !RunsIntegration() {
+	if !RunsIntegration(tb) {
 		tb.Skip("needs -tags integration")
 	}
 }
 
-// RunsIntegration reports whether this run includes the [Integration] tests.
-func RunsIntegration() bool { return integration || !Shortcuts() }
+// RunsIntegration reports whether this run includes the [Integration] tests. If it does not,
+// CI runs tb again with the tag, so tb should be the smallest test that depends on the answer.
+func RunsIntegration(tb testing.TB) bool {
+	tb.Helper()
+	if integration || !Shortcuts() {
+		return true
+	}
+	if err := recordLeftOut(tb.Name()); err != nil {
+		tb.Fatal(err)
+	}
+	return false
+}
 
 // Slow marks a test that needs only Go, but about half a second or more. On Linux it runs with
 // the [Integration] tests. Other systems have no such run, so there it always runs.
 func Slow(tb testing.TB) {
 	tb.Helper()
-	if !RunsSlow() {
+	if !RunsSlow(tb) {
 		tb.Skip("needs -tags integration")
 	}
 }
 
-// RunsSlow reports whether this run includes the [Slow] tests.
-func RunsSlow() bool { return RunsIntegration() || runtime.GOOS != "linux" }
+// RunsSlow is like [RunsIntegration], for the [Slow] tests.
+func RunsSlow(tb testing.TB) bool { return runtime.GOOS != "linux" || RunsIntegration(tb) }
 
 // NightlyOnly skips a test unless this is the nightly run.
 func NightlyOnly(t *testing.T, reason string) {
