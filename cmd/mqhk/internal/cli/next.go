@@ -105,20 +105,19 @@ func writeUpcomingRuns(out *cliutil.Text, result daemon.UpcomingRuns) {
 		}
 		table := cliutil.Table{Indent: "  "}
 		for _, upcoming := range task.Runs {
-			table.Row(formatRunTime(upcoming, task.Jitter != ""), daylightSavingRemark(upcoming, task.Timezone))
+			table.Row(formatRunTime(upcoming), daylightSavingRemark(upcoming, task.Timezone))
 		}
 		out.Table(&table)
 	}
 }
 
-// formatRunTime formats the scheduled time of r in the local time zone. If the schedule
-// has jitter (a delay that spreads out the runs), it adds the time at which r actually
-// starts.
-func formatRunTime(r daemon.UpcomingRun, hasJitter bool) string {
+// formatRunTime formats the scheduled time of r in the local time zone. If jitter or a
+// blackout delays r, it adds the time at which r starts.
+func formatRunTime(r daemon.UpcomingRun) string {
 	at := r.At.Local()
 	starts := r.Starts.Local()
 	text := at.Format("Mon 2006-01-02 15:04:05 MST")
-	if hasJitter {
+	if !starts.Equal(at) {
 		text += "  starts " + starts.Format(time.TimeOnly)
 		if starts.Format(time.DateOnly) != at.Format(time.DateOnly) {
 			text += " on " + starts.Format(time.DateOnly)
