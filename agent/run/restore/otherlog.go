@@ -58,7 +58,8 @@ func (r *restorer) checkContinues(snap snapshot.Snapshot, wanted []storedSegment
 	for _, seg := range wanted {
 		if _, exists := snap.Segment(seg.id()); !exists && !hasNewerExtent(snap, seg.id().Name) {
 			return fmt.Errorf("restoring on %s: the content of %s differs from the archived copy, so %s would not continue the log; %w; "+
-				"to repair damage or to roll forward, move each extent that differs out of %s, keep it, and restore it too",
+				"if the extent is only damaged, move it out of %s, keep it, and restore it too; "+
+				"before you try to roll a restored log forward, read docs/will-not-start.md#restore-both-data-and-log",
 				r.Target, strings.Join(differing, " and "), seg.id().Name, ErrReverted, snap.Directory)
 		}
 	}
