@@ -141,6 +141,10 @@ func (r *storeRun) finish(ctx context.Context, failure error) {
 		outcome = run.Failed
 		result.Error = failure.Error()
 		result.Failure = run.FailedConnection
+	case errors.Is(failure, prune.ErrRangesUnknown):
+		outcome = run.Failed
+		result.Error = failure.Error()
+		result.Failure = run.FailedData
 	default:
 		outcome = run.Failed
 		result.Error = failure.Error()

@@ -148,7 +148,7 @@ type Target struct {
 	Allow           []string `json:"allow,omitempty"`            // the task's allow list, if it is not the default
 	Observed        string   `json:"observed"`                   // observation time, by the target's clock
 	Error           string   `json:"error,omitempty"`            // why planning or applying stopped
-	Failure         string   `json:"failure,omitempty"`          // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger or other
+	Failure         string   `json:"failure,omitempty"`          // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger, data (a prune could not read what it needs) or other
 	// UnknownStores lists the stores to which the target has been archived, but which the configuration of this run lacks. It is set only in a shared ledger.
 	UnknownStores []string `json:"unknown_stores,omitempty"`
 	// Abandoned is set if the agent was stopped, or lost its lease or the ledger, before the task had succeeded. An agent then repeats the run.

@@ -130,6 +130,7 @@ const (
 	FailedPlanRejected   = "plan-rejected"  // the saved plan is out of date
 	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
 	FailedLedger         = "ledger"         // the ledger was unavailable
+	FailedData           = "data"           // a prune lacked the data to decide, so a dry run fails too
 	FailedOther          = operation.FailedOther
 )
 

@@ -29,7 +29,7 @@ var reportEnums = map[string]string{
 	"JSONReport.schema":        record.Schema,
 	"Run.outcome":              "planned done partial failed interrupted skipped unfinished",
 	"JSONTarget.platform":      "ibmi multiplatforms zos",
-	"JSONTarget.failure":       "plugin connection authentication locked plan-rejected interrupted ledger other",
+	"JSONTarget.failure":       "plugin connection authentication locked plan-rejected interrupted ledger data other",
 	"Health.state":             "ok warning critical unknown",
 	"Finding.severity":         "info warning critical",
 	"Measurement.unit":         "percent bytes seconds count",
