@@ -230,7 +230,7 @@ func (s *Service) AddNote(ctx context.Context, source Source, note platform.Note
 	receipt := sess.confirm(ctx, err)
 	receipt.Notes = added
 	if !resolved.PerMember {
-		sess.checkLog(ctx, &receipt, resolved.Notes[0].Segment, "is the name right?", kind == ledger.DataBackup || kind == ledger.Replayed)
+		sess.checkLog(ctx, &receipt, resolved.Notes[0].Segment, "is the name right? If neither the disk nor a store has it, end this note, because its loss would block deletion", kind == ledger.DataBackup || kind == ledger.Replayed)
 	}
 	return receipt, nil
 }

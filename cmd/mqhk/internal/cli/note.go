@@ -110,7 +110,12 @@ func (a *app) noteKindCommand(kind ledger.NoteKind, short, long string) *cobra.C
 			if err != nil {
 				return err
 			}
-			if err := a.printNotes("noted", added); err != nil {
+			var remarks []string
+			isBackup := kind == ledger.DataBackup || kind == ledger.PageSetBackup
+			if isBackup && request.Segment == "" && request.Position == "" {
+				remarks = append(remarks, "Take the backup now. A backup that was started before this note is not protected by it.")
+			}
+			if err := a.printNotes("noted", added, remarks...); err != nil {
 				return err
 			}
 			if added.Unprotected != "" {
@@ -147,13 +152,13 @@ func (a *app) noteList(ctx context.Context, source service.Source, patterns []st
 }
 
 // printNotes confirms that notes were added or ended.
-func (a *app) printNotes(verb string, receipt service.Receipt) error {
+func (a *app) printNotes(verb string, receipt service.Receipt, remarks ...string) error {
 	var lines []string
 	for _, n := range receipt.Notes {
 		lines = append(lines, report.Printable(fmt.Sprintf("%s: %d  %s  %s %s%s (%s, %s)",
 			verb, n.ID, n.Target, n.Kind, notePosition(n), colonPrefixed(n.Text), n.By, formatTime(n.At, time.UTC))))
 	}
-	return a.printReceipt(receipt, lines...)
+	return a.printReceipt(receipt, append(lines, remarks...)...)
 }
 
 func notePosition(n ledger.Note) string {
