@@ -17,13 +17,16 @@ const serverURLEnv = "MQHK_LEDGER_TEST_SERVER"
 
 var serverURL = os.Getenv(serverURLEnv)
 
+// postgreSQLRun is separate from -run, with which CI leaves out the tests that have passed on SQLite.
+var postgreSQLRun = flag.String("postgresql.run", "", "`regexp` for the tests that TestPostgreSQL runs; default all")
+
 // TestPostgreSQL runs all tests of this package again, with mustOpen using PostgreSQL. To
-// select tests, use -run 'TestPostgreSQL|TestHolds'.
+// select tests, use -run TestPostgreSQL -postgresql.run TestHolds.
 func TestPostgreSQL(t *testing.T) {
 	sqliteOnly(t)
 	t.Parallel()
-	cmd := exec.CommandContext(t.Context(), os.Args[0])
-	for _, name := range []string{"test.run", "test.short", "test.timeout"} {
+	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+*postgreSQLRun)
+	for _, name := range []string{"test.short", "test.timeout"} {
 		cmd.Args = append(cmd.Args, "-"+name+"="+flag.Lookup(name).Value.String())
 	}
 	// Each case of these creates a schema, and has no SQL that the other tests lack.
