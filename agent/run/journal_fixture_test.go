@@ -132,7 +132,8 @@ func (s *journalFixture) open(stateDir string) *journalFixture {
 	s.must(err)
 	s.ledger, err = ledger.Open(s.t.Context(), stateDir, ledger.Options{Clock: func() time.Time { return s.now() }})
 	s.must(err)
-	s.t.Cleanup(func() { _ = s.ledger.Close() })
+	opened := s.ledger // a test may replace it
+	s.t.Cleanup(func() { _ = errors.Join(opened.Close(), s.ledger.Close()) })
 	return s
 }
 

@@ -45,8 +45,19 @@ var excesses = []excess{
 	}, `open($h[$_], "</dev/null") for 1 .. 900; for (1 .. 4) { if (!fork) { sleep 100; exit } }`},
 }
 
+// startThreads starts 550 threads in ten processes. With cgo, each thread has a stack of 8 MiB,
+// and one process would reach its limit of memory first.
 func startThreads() error {
-	for range 550 {
+	for range 10 {
+		if err := startChild("threads"); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func takeThreads(count int) {
+	for range count {
 		isRunning := make(chan bool)
 		go func() {
 			runtime.LockOSThread()
@@ -55,7 +66,6 @@ func startThreads() error {
 		}()
 		<-isRunning // no deadline: this runs in the plugin
 	}
-	return nil
 }
 
 func writeFiles(count, size int, deletes bool) error {
@@ -100,6 +110,8 @@ func runChild(what string) {
 		if _, err := unix.Mmap(-1, 0, 550<<20, unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANONYMOUS|unix.MAP_POPULATE); err != nil {
 			panic(err)
 		}
+	case "threads":
+		takeThreads(55)
 	case "files":
 		for range 900 {
 			_, _ = unix.Dup(0)

@@ -382,6 +382,12 @@ func (m *logModel) decide(t *rapid.T, rule recovery.RetentionRule) []recovery.Ve
 // check compares the verdicts with the model. It returns the numbers of deleted and
 // eligible extents.
 func (m *logModel) check(t *rapid.T, verdicts []recovery.VerdictKind, rule recovery.RetentionRule) (deleted, eligible int) {
+	if m.management != "Manual" && m.moved > 0 { // MQ may have removed what the second response no longer needs
+		later := *m
+		later.restart = min(m.restart+m.moved, m.current)
+		later.media = min(m.media+m.moved, m.current)
+		m = &later
+	}
 	prunable := m.isPrunable(rule.Strategy) && (m.hasStatus || rule.TrustErrorLog)
 	if m.management != "Manual" {
 		m.checkManaged(t, verdicts, prunable)

@@ -452,8 +452,12 @@ func requiredLogOf(sc scenario, m *zos.Member, readable map[string]bool) require
 			required.from[name] = from.Value()
 		}
 	}
-	for _, n := range guaranteedAndSpareBackupNotes(sc, m.Name) {
+	guaranteed := len(guaranteedBackupNotes(sc, m.Name))
+	for i, n := range guaranteedAndSpareBackupNotes(sc, m.Name) {
 		noted, _ := bsds.ParseRBA(n.Position)
+		if i >= guaranteed && lacksLogOfBackup(m, noted.Value(), readable) {
+			continue // no log is kept for a spare that is already unusable
+		}
 		required.from[n.String()] = threeLogsBefore(m, noted.Value(), readable)
 	}
 	oldestBackup := oldestBackupLRSN(sc.group)
@@ -506,6 +510,14 @@ func threeLogsBefore(m *zos.Member, rba uint64, readable map[string]bool) uint64
 		}
 	}
 	return all[i].from
+}
+
+// lacksLogOfBackup reports whether a log is missing from the third one before rba onwards.
+func lacksLogOfBackup(m *zos.Member, rba uint64, readable map[string]bool) bool {
+	all := rangesOf(m.BSDS)
+	i := slices.IndexFunc(all, func(r logRange) bool { return r.from <= rba && rba <= r.to })
+	backup := requiredLog{from: map[string]uint64{"backup": all[max(i-3, 0)].from}, lrsn: ^uint64(0)}
+	return backup.hasGap(m, readable)
 }
 
 // allLogs returns all log data sets in a member's BSDS.
