@@ -140,7 +140,7 @@ func (l *Ledger) readPromises(ctx context.Context, q querier, query string, args
 		}, query, args...)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("reading the promised recovery windows: %w", err)
+		return nil, fmt.Errorf("reading the recovery windows: %w", err)
 	}
 	return byTarget, nil
 }
@@ -151,7 +151,7 @@ func (l *Ledger) UpdateWindowPromises(ctx context.Context, target string, change
 	if !l.shared {
 		return nil
 	}
-	return l.update(ctx, "recording the promised recovery windows of "+target, func(w *writeTx) error {
+	return l.update(ctx, "recording the recovery windows of "+target, func(w *writeTx) error {
 		byTarget, err := l.readPromises(w.ctx, w.tx, targetPromisesSQL, target)
 		if err != nil {
 			return err

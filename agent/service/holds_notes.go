@@ -230,7 +230,11 @@ func (s *Service) AddNote(ctx context.Context, source Source, note platform.Note
 	receipt := sess.confirm(ctx, err)
 	receipt.Notes = added
 	if !resolved.PerMember {
-		sess.checkLog(ctx, &receipt, resolved.Notes[0].Segment, "is the name right? If neither the disk nor a store has it, end this note, because its loss would block deletion", kind == ledger.DataBackup || kind == ledger.Replayed)
+		advice := "is the name right?"
+		if kind == ledger.DataBackup {
+			advice += " If neither the disk nor a store has it, the backup cannot be rolled forward, and this note blocks deletion until you end it"
+		}
+		sess.checkLog(ctx, &receipt, resolved.Notes[0].Segment, advice, kind == ledger.DataBackup || kind == ledger.Replayed)
 	}
 	return receipt, nil
 }

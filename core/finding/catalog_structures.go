@@ -62,7 +62,7 @@ var structureCatalog = []Entry{
 		Explains: []Effects{when(sameObject, ActionFailed, BackupUnusable, BackupLate)},
 		Meaning: "A CF structure has been in use by a backup or a recovery for twice as long as `backup_timeout`. " +
 			"Meanwhile, no other backup or recovery of the structure can start (CSQE101I, APAR PH63327).",
-		Remedy: "If no backup is still writing log records, find the holder with `D GRS,RES=(SYSZCSQE,*)` and restart that queue manager."},
+		Remedy: "If no backup is still writing log records, find the queue manager that has the lock with `D GRS,RES=(SYSZCSQE,*)` and restart that queue manager."},
 	{Code: BackupBlocked, Severity: Warning,
 		Traits:  LeavesWorkUnlessInfo,
 		Meaning: "A recoverable structure cannot be backed up in this run.",

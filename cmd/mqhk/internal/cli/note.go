@@ -112,8 +112,8 @@ func (a *app) noteKindCommand(kind ledger.NoteKind, short, long string) *cobra.C
 			}
 			var remarks []string
 			isBackup := kind == ledger.DataBackup || kind == ledger.PageSetBackup
-			if isBackup && request.Segment == "" && request.Position == "" {
-				remarks = append(remarks, "Take the backup now. A backup that was started before this note is not protected by it.")
+			if isBackup && request.Segment == "" && request.Position == "" && source.Transcript == "" {
+				remarks = append(remarks, "This note protects a backup that you start now. It protects an earlier backup only if the queue manager has not run since that backup.")
 			}
 			if err := a.printNotes("noted", added, remarks...); err != nil {
 				return err

@@ -159,7 +159,7 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 			extents += " to " + unprotected[len(unprotected)-1].Name
 		}
 		found = append(found, finding.New(finding.SegmentAtRisk, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason).
-			WithRemedy("Change the queue manager to LogManagement=Manual. Or give the task a store, as docs/reference/recovery-window.md#notes-with-automatic-log-management describes. "+
+			WithRemedy("Give the task a store. With LogManagement=Automatic or Native HA, also follow docs/reference/recovery-window.md#notes-with-automatic-log-management. "+
 				"If you do not need this log, lift its hold (mqhk hold lift) or end its note (mqhk note end).").WithSeverity(finding.Critical))
 	}
 	if waitingCount > 0 {
