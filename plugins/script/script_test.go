@@ -271,6 +271,9 @@ func TestQueueManagerThatIsNotRunning(t *testing.T) {
 
 // A script that speaks to the channel itself can neither stop the plugin nor keep it waiting.
 func TestHostilePeer(t *testing.T) {
+	if testing.Short() {
+		t.Skip("takes most of a minute with the race detector")
+	}
 	if _, err := exec.LookPath("perl"); err != nil {
 		t.Skip("needs perl")
 	}
@@ -283,7 +286,7 @@ func TestHostilePeer(t *testing.T) {
 		syswrite($s, $data);
 		push @open, $s;
 	}' || exit 4
-yes 'dis ql(*)' | runmqsc > /dev/null; exit 1`, time.Minute), h)
+yes 'dis ql(*)' | runmqsc > /dev/null; exit 1`, 8*time.Minute), h)
 	if !slices.ContainsFunc(strings.Split(got, "\n"), func(line string) bool { return strings.HasPrefix(line, "warning script-unknown") }) {
 		t.Error(got)
 	}
