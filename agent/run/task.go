@@ -83,6 +83,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 			res.record, err = apply.updateSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
 		}
 		round := newRoundActions(checked)
+		wantsMore := checked.Plan.Replan // a later use of checked would keep every segment in memory
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
 		hasActedLast = apply != nil && err == nil && len(checked.Approved.Actions()) > 0
@@ -94,7 +95,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		if err != nil || !hasActedLast || j.saved != nil || apply.rounds == maxRounds {
 			break
 		}
-		next, ok := r.nextRound(j, rounds, checked.Plan.Replan, apply.performer.Copying())
+		next, ok := r.nextRound(j, rounds, wantsMore, apply.performer.Copying())
 		if !ok {
 			break
 		}

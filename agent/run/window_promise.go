@@ -124,21 +124,23 @@ func (r *runner) renewPromise(ctx context.Context, j job, inventories []recovery
 // may have seen the log complete meanwhile.
 func (t *lockedTask) performRound(ctx context.Context, rec record.Target, j job, p proposal, checked guard.Result) (record.Target, perform.Outcomes, error) {
 	r := t.runner
-	if err := r.recordRemovals(ctx, j, p.Snapshot, checked.Approved.Actions()); err != nil {
+	if !r.Ledger.IsShared() { // there are no other hosts, so the snapshot need not stay in memory
+		return t.perform(ctx, rec, r.newRound(ctx, j, p, checked))
+	}
+	inventories := p.Snapshot.Inventories
+	actions := checked.Approved.Actions()
+	if err := r.recordRemovals(ctx, j, inventories, actions); err != nil {
 		return rec, nil, err
 	}
 	rec, outcomes, err := t.perform(ctx, rec, r.newRound(ctx, j, p, checked))
 	if err != nil {
 		return rec, outcomes, err
 	}
-	return rec, outcomes, r.recordRemovals(ctx, j, p.Snapshot, checked.Approved.Actions())
+	return rec, outcomes, r.recordRemovals(ctx, j, inventories, actions)
 }
 
 // recordRemovals tells the promises of other hosts which log the actions take from them.
-func (r *runner) recordRemovals(ctx context.Context, j job, snap snapshot.Snapshot, actions []sdk.Action) error {
-	if !r.Ledger.IsShared() {
-		return nil
-	}
+func (r *runner) recordRemovals(ctx context.Context, j job, inventories []recovery.Inventory, actions []sdk.Action) error {
 	locationOf := map[string]string{}
 	for _, s := range r.StoreAccess {
 		locationOf[s.Name] = s.Location
@@ -158,7 +160,7 @@ func (r *runner) recordRemovals(ctx context.Context, j job, snap snapshot.Snapsh
 	if len(removed) == 0 {
 		return nil
 	}
-	for _, inv := range snap.Inventories {
+	for _, inv := range inventories {
 		for _, c := range inv.Copies {
 			copiesOf[c.Segment] = append(copiesOf[c.Segment], locationOf[c.Store])
 		}
