@@ -10,6 +10,7 @@ import (
 	"math"
 	"os"
 	"path/filepath"
+	"reflect"
 	"runtime"
 	"slices"
 	"strings"
@@ -83,11 +84,12 @@ func TestSeed(t *testing.T) {
 	run := func(seed string) []policyResult {
 		return s.rehearse(0, "--nights", "4", "--policy", "fast-startup", "--seed", seed).Policies
 	}
+	allFields := cmp.Exporter(func(reflect.Type) bool { return true })
 	first := run("7")
-	if diff := cmp.Diff(first, run("7")); diff != "" {
+	if diff := cmp.Diff(first, run("7"), allFields); diff != "" {
 		t.Errorf("two rehearsals with one seed differ:\n%s", diff)
 	}
-	if cmp.Equal(first, run("8")) {
+	if cmp.Equal(first, run("8"), allFields) {
 		t.Error("another seed gives the same result")
 	}
 }

@@ -26,12 +26,23 @@ import (
 	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
+	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
 var (
 	addFlag    = flag.String("add", "", "copy the bundle with this absolute `path` to testdata, and record its plans")
 	updateFlag = flag.Bool("update", false, "record the plans of all bundles again")
 )
+
+var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
+
+func TestMain(m *testing.M) {
+	if len(os.Args) > 2 && os.Args[1] == "plugin-serve" { // in the nightly run
+		serve.Plugin(testBuild.Builtins[os.Args[2]].Plugin)
+		return
+	}
+	m.Run()
+}
 
 // Every reply in a bundle must be understood, and the plans must be those in NAME.golden.
 func TestBundles(t *testing.T) {
@@ -101,7 +112,7 @@ func readBundle(t *testing.T, path string) map[string]string {
 
 func replay(t *testing.T, files map[string]string) (plans, failures string) {
 	for _, name := range slices.Sorted(maps.Keys(files)) {
-		r := &reporter{app: cliutil.NewApp(cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}, io.Discard, io.Discard)}
+		r := &reporter{app: cliutil.NewApp(testBuild, io.Discard, io.Discard)}
 		switch filepath.Ext(name) {
 		case ".mqt":
 			plans += name + "\n" + replayTranscript(t, r, files[name])
