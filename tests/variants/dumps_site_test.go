@@ -24,6 +24,7 @@ type commandSite struct{ *site }
 const commandSiteData = "estate/systems/SYS1/var/mqm"
 
 func (s commandSite) install() {
+	s.hasCommands = true
 	for _, dir := range []string{"bin", "real"} {
 		s.must(s.sim("commands", s.path(dir), "--program", harness.Program(s.t)))
 	}

@@ -47,6 +47,8 @@ type site struct {
 	variants []varianttest.Variant
 	trace    []string        // what has been done, for the message of a failure
 	warned   map[string]bool // by Variant.Warns
+
+	hasCommands bool // see commandSite
 }
 
 // newSite creates an estate without systems.

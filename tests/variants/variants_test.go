@@ -42,7 +42,9 @@ func (k kind) test(t *testing.T, name string, variants ...varianttest.Variant) {
 		if v.Warns != "" && !s.warned[v.Warns] {
 			t.Errorf("%s: no warning names %s", silent, v.Warns)
 		}
-		if v.Layout != nil && !v.WasApplied() {
+		// In the nightly run, each command replies from its own process, which WasApplied cannot see.
+		seesReplies := !s.hasCommands || testrun.Shortcuts()
+		if v.Layout != nil && seesReplies && !v.WasApplied() {
 			t.Error("the variant has changed no reply")
 		}
 	})
