@@ -51,7 +51,7 @@ type pair struct {
 
 // TestStaleHost lets two hosts run and prune in a random order. After each command, the first host
 // must have an alarm if a backup in its window does not roll forward. It may have one only if that is
-// true of a backup since the last run before the window, or was true after its own last run.
+// true of a backup since the last run before the longer window, or was true after its own last run.
 func TestStaleHost(t *testing.T) {
 	server := pgtest.Start(t)
 	first, last := siteRange(t, testrun.Pick(1, 4))
@@ -118,6 +118,7 @@ func (p *pair) play() {
 		p.second.policy, p.second.vault = p.first.policy, p.first.vault
 	} else {
 		p.first.window = min(p.first.window, p.second.window)
+		p.second.window = p.first.window
 	}
 	for range 4 {
 		p.nextPeriod(p.second)
@@ -175,10 +176,11 @@ func (p *pair) checkStatus() bool {
 		p.t.Fatal("the status has an alarm, but exits with 0")
 	}
 
-	begin := p.now().Add(-p.first.window)
-	oldest := slices.IndexFunc(p.backups, func(b backup) bool { return b.started.After(begin) })
+	oldest := p.oldestBackupIn(p.first.window)
 	isBroken := !p.rollsForward(p.backups[oldest])
-	p.wasBroken = p.wasBroken || isBroken || hasAlarm && p.mayLackLog(max(oldest-1, 0))
+	// The status also shows the runs of the second host, which rightly report a loss in a longer window.
+	oldestOfBoth := p.oldestBackupIn(max(p.first.window, p.second.window))
+	p.wasBroken = p.wasBroken || isBroken || hasAlarm && p.mayLackLog(max(oldestOfBoth-1, 0))
 	switch {
 	case isBroken && !hasAlarm:
 		p.t.Fatalf("the backup of %s does not roll forward, but there is no alarm", p.backups[oldest].started)
@@ -194,6 +196,12 @@ func (p *pair) checkStatus() bool {
 		p.alarms++
 	}
 	return hasAlarm
+}
+
+// oldestBackupIn returns the index of the oldest backup inside a recovery window.
+func (p *pair) oldestBackupIn(window time.Duration) int {
+	begin := p.now().Add(-window)
+	return slices.IndexFunc(p.backups, func(b backup) bool { return b.started.After(begin) })
 }
 
 // mayLackLog reports whether a backup does not roll forward, or has lost the segment of its media
