@@ -75,6 +75,7 @@ func playIBMiStore(base *site) {
 func playIBMiOverSSH(base *site) {
 	s := newIBMiSite(base)
 	server, _ := harness.ServeIBMi(s.t, s.path("estate"), ibmisim.DefaultUser)
+	s.hasCommands = true
 	s.setConnection(sshtest.Block(server.Endpoint))
 	s.setPolicy("fast-startup", false)
 	s.expectOnly(s.run())

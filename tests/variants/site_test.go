@@ -48,7 +48,7 @@ type site struct {
 	trace    []string        // what has been done, for the message of a failure
 	warned   map[string]bool // by Variant.Warns
 
-	hasCommands bool // see commandSite
+	hasCommands bool // mqhk starts the simulated commands as programs
 }
 
 // newSite creates an estate without systems.
