@@ -108,9 +108,9 @@ func (p prefixShell) commandLine(ctx context.Context, mark string, argv []string
 type prefixCall struct {
 	mark           string
 	stdout, stderr *markedOutput
-	stream         io.Reader // the standard output of a stream, which execute copies itself
-	password       string    // set if the input has it
-	mayHaveStarted bool      // the line that starts the command was sent
+	stream         io.ReadCloser // the standard output of a stream, which execute copies itself
+	password       string        // set if the input has it
+	mayHaveStarted bool          // the line that starts the command was sent
 	took           time.Duration
 	exitErr        error
 }
@@ -147,6 +147,9 @@ func (p prefixShell) execute(ctx context.Context, argv []string, stdin io.Reader
 	wasSent := make(chan bool)
 	go func() { wasSent <- p.sendInput(&call, input, stdin, exited) }()
 	if call.stream != nil { // Wait would drop what is left of it shortly after the prefix has exited
+		// A child of the prefix may keep the pipe open after the prefix has been stopped.
+		stop := context.AfterFunc(ctx, func() { _ = call.stream.Close() })
+		defer stop()
 		_, _ = io.Copy(call.stdout, call.stream) // the marks show whether it is complete
 	}
 	call.exitErr = cmd.Wait()
