@@ -318,7 +318,7 @@ func (p *planner) obstacles(log *archives.Log) []string {
 		case dataSet.Tape == idcams.Yes && !dataSet.Migrated:
 			reasons = append(reasons, "are on tape")
 		case !p.migrates() && p.expiresTooLate(log, dataSet):
-			reasons = append(reasons, "expire only after a year or more, or after the BSDS has dropped them")
+			reasons = append(reasons, "are retained for ever, or for longer than the BSDS lists them")
 		default:
 			reasons = append(reasons, "")
 		}
@@ -326,19 +326,31 @@ func (p *planner) obstacles(log *archives.Log) []string {
 	return reasons
 }
 
-// expiresTooLate reports whether an archive log is retained for a year or more, or for longer than
-// the period that the full BSDS covers, unless the task may delete unlisted logs.
+// maxRetention is the highest ARCRETN and IBM's default. Sites use it to mean "for ever".
+const maxRetention = 9999 * day
+
+// expiresTooLate reports whether an archive log is retained for ever, or for longer than the BSDS
+// lists it. The BSDS does not matter if the task may delete unlisted logs.
 func (p *planner) expiresTooLate(log *archives.Log, dataSet *archives.DataSet) bool {
 	date, expires := logmap.Expires(dataSet.Entry)
-	if !expires {
+	if !expires || dataSet.Entry.Creation.IsZero() {
 		return dataSet.Expires.Never
 	}
-	limit := 365 * day
+	retention := date.Sub(dataSet.Entry.Creation)
+	if retention >= maxRetention {
+		return true
+	}
+	if p.request.Retention.DeletesUnlisted {
+		return false
+	}
 	inventory := log.Map.BSDS.Inventory(dataSet.Copy)
 	capacity := log.Map.Member.ArchiveCapacity()
 	isFull := capacity.Known && int64(inventory.Entries) >= capacity.Value
-	if isFull && !inventory.Oldest.EndTime.IsZero() && !p.request.Retention.DeletesUnlisted {
-		limit = min(limit, inventory.Newest.EndTime.Sub(inventory.Oldest.EndTime)+day)
+	if isFull && !inventory.Oldest.EndTime.IsZero() {
+		return retention >= inventory.Newest.EndTime.Sub(inventory.Oldest.EndTime)+day
 	}
-	return !dataSet.Entry.Creation.IsZero() && date.Sub(dataSet.Entry.Creation) >= limit
+	// The first logs of a new member give a poor forecast. With a retention of less than a year,
+	// the warning can wait until the BSDS is full.
+	lifetime, isLimited := logmap.ArchiveRateOf(log.Map.Member, p.group.Observed, retention).Lifetime()
+	return isLimited && retention >= max(lifetime, 365*day)
 }

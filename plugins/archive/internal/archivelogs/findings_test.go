@@ -340,6 +340,32 @@ func TestNeverPruned(t *testing.T) {
 	}
 }
 
+// A retention of years is no obstacle if the logs can still be deleted when it ends.
+func TestLongRetention(t *testing.T) {
+	for name, c := range map[string]struct {
+		days                            int
+		isQuiet, deletesUnlisted, warns bool
+	}{
+		"a busy member":                  {days: 555, warns: true},
+		"a quiet member":                 {days: 555, isQuiet: true},
+		"the task deletes unlisted logs": {days: 555, deletesUnlisted: true},
+		"IBM's default":                  {days: 9999, isQuiet: true, deletesUnlisted: true, warns: true},
+	} {
+		g := healthyGroup(t)
+		forEachCatalogEntry(g, func(e *idcams.NonVSAM) { e.Expiration.Day = e.Creation.AddDate(0, 0, c.days) })
+		if c.isQuiet {
+			g.Observed = g.Observed.Add(100 * day) // without a new archive log
+		}
+		request := newGroupRequest(t, recovery.Conservative, nil)
+		request.OptedIn = []sdk.Kind{sdk.KindDelete}
+		request.Retention.DeletesUnlisted = c.deletesUnlisted
+		plan := planGroup(t, g, request)
+		if strings.Contains(plantest.Text(plan, finding.DeletionSkipped), "can never delete") != c.warns {
+			t.Errorf("%s: %v", name, plan.Findings)
+		}
+	}
+}
+
 func TestLatePageSetBackups(t *testing.T) {
 	for name, c := range map[string]struct {
 		daysAgo  []float64
