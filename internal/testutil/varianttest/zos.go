@@ -35,7 +35,7 @@ var zosLogMaps = []Variant{
 		Layout: replace(`^CSQJU004|^DISPLAY USAGE`, zosLRSN, "${1}0000")},
 	{Name: "backup-table-other-columns", Doc: "The columns of CSQ.ADMIN_B_STRBACKUP have other names.", Sites: groupSite,
 		Layout: replace(`STRBACKUP`, `BKUP([SE])RBA`, "B${1}_RBA"), Warns: "CSQ.ADMIN_B_STRBACKUP"},
-	{Name: "sms-candidate-volume", Doc: "LISTCAT shows a candidate volume after that of each archive log.",
+	{Name: "sms-candidate-volume", Doc: "LISTCAT shows a candidate volume after that of each archive log.", Sites: groupSite,
 		Layout: replace(`^LISTCAT`, `(VOLSER-+MQA001.*)`, "$1\n        VOLSER-----------------*     DEVTYPE------X'00000000'     FSEQN------------------0")},
 	{Name: "smds-extended-format", Doc: "LISTCAT shows further attributes for an SMDS.", Sites: groupSite,
 		Layout: replace(`^LISTCAT ENTRIES`, `(SHROPTNS.*)`, "$1\n        UNORDERED        NOREUSE     NONSPANNED      EXTENDED     EXT-ADDR")},
