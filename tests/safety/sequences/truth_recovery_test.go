@@ -330,6 +330,9 @@ func (d distributed) repair(s *truthSite) {
 		s.do("cl", s.name, "SNDRPY MSGQ(QSYS/QSYSOPR) RPY(R)")
 	}
 	if d.startAll(s) == nil && d.recreate(s) == nil {
+		if d.platform() != "ibmi" && s.isReportedCorrupt(s.readLog().restart) {
+			s.do("mqsc", s.name, "RESET QMGR TYPE(ADVANCELOG)")
+		}
 		s.do(d.commands.images...)
 	}
 }

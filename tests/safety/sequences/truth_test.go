@@ -342,6 +342,9 @@ func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
 	case truth.failure != nil && promiseOf[a.Recoverable] == "kept":
 		wrong("yes, but a recovery fails", truth.failure)
 	case truth.failure != nil:
+	case a.Recoverable == "no" && !isRepaired && s.isReportedCorrupt(s.readLog().media):
+		// MQ names only the segment, so mqhk cannot know that the images lie after the corrupt byte.
+		s.counts["images in a corrupt segment"]++
 	case a.Recoverable == "no" && s.hasLogOfAnyBackup():
 		wrong("no, but every recovery works", a.Findings)
 	case a.Recoverable == "unknown" && isRepaired:
