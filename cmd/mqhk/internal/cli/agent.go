@@ -73,6 +73,7 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 	signal.Ignore(syscall.SIGHUP)
 	signal.Notify(a.reloads, syscall.SIGHUP)
 	err := daemon.With(ctx, a.Service(), selection, func(d *daemon.Daemon) error {
+		cliutil.TuneGCForAgent()
 		d.ReloadOn(a.reloads)
 		// A signal is the normal way to stop the agent, so it must not cause a failure
 		// exit status, and running tasks get extra time to finish before the process

@@ -23,8 +23,8 @@ const (
 	transcriptGCPercent = 35
 )
 
-// transcriptBytes is the memory that loaded transcripts take. It does not count against memoryGoal.
-var transcriptBytes atomic.Int64
+// The memory that loaded transcripts and the agent's configuration take does not count against memoryGoal.
+var transcriptBytes, configBytes atomic.Int64
 
 // LimitMemory keeps the memory of the process near memoryGoal. After each collection it
 // adjusts the limit, because one below the live data would make the collector run all the time.
@@ -32,10 +32,23 @@ func LimitMemory() {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
+	debug.SetMemoryLimit(max(memoryGoal+transcriptBytes.Load()+configBytes.Load(), liveBytes()*6/5))
+	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
+}
+
+// liveBytes returns the size of the heap's live data at the last collection.
+func liveBytes() int64 {
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	debug.SetMemoryLimit(max(memoryGoal+transcriptBytes.Load(), int64(live[0].Value.Uint64())*6/5))
-	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
+	return int64(live[0].Value.Uint64())
+}
+
+// TuneGCForAgent is called when the agent has loaded its configuration, before any run. Thousands
+// of targets would otherwise fill memoryGoal, and make the collector run all the time. Their
+// data counts twice, as with the default GOGC.
+func TuneGCForAgent() {
+	runtime.GC()
+	configBytes.Store(2 * liveBytes())
 }
 
 // tuneGCForTranscript is called after a transcript has been loaded. If the heap is large,
