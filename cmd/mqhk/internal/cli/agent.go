@@ -73,7 +73,9 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 	signal.Ignore(syscall.SIGHUP)
 	signal.Notify(a.reloads, syscall.SIGHUP)
 	err := daemon.With(ctx, a.Service(), selection, func(d *daemon.Daemon) error {
-		cliutil.TuneGCForAgent()
+		reserveMemory := func() { cliutil.ReserveMemory(len(d.Config().Targets)) }
+		reserveMemory()
+		d.OnReload(reserveMemory)
 		d.ReloadOn(a.reloads)
 		// A signal is the normal way to stop the agent, so it must not cause a failure
 		// exit status, and running tasks get extra time to finish before the process

@@ -18,13 +18,16 @@ const (
 	// saves no memory then, and makes the collector run all the time.
 	memoryGoal = 92 << 20
 
+	// bytesPerTarget is what an agent needs for each target, with room for garbage. See BenchmarkAgentFleet.
+	bytesPerTarget = 10 << 10
+
 	// largeHeap is the heap size from which tuneGCForTranscript sets GOGC to transcriptGCPercent.
 	largeHeap           = 24 << 20
 	transcriptGCPercent = 35
 )
 
-// The memory that loaded transcripts and the agent's configuration take does not count against memoryGoal.
-var transcriptBytes, configBytes atomic.Int64
+// The memory that loaded transcripts and an agent's targets take does not count against memoryGoal.
+var transcriptBytes, targetBytes atomic.Int64
 
 // LimitMemory keeps the memory of the process near memoryGoal. After each collection it
 // adjusts the limit, because one below the live data would make the collector run all the time.
@@ -32,24 +35,15 @@ func LimitMemory() {
 	if os.Getenv("GOMEMLIMIT") != "" {
 		return
 	}
-	debug.SetMemoryLimit(max(memoryGoal+transcriptBytes.Load()+configBytes.Load(), liveBytes()*6/5))
+	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
+	metrics.Read(live)
+	debug.SetMemoryLimit(max(memoryGoal+transcriptBytes.Load()+targetBytes.Load(), int64(live[0].Value.Uint64())*6/5))
 	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
 }
 
-// liveBytes returns the size of the heap's live data at the last collection.
-func liveBytes() int64 {
-	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
-	metrics.Read(live)
-	return int64(live[0].Value.Uint64())
-}
-
-// TuneGCForAgent is called when the agent has loaded its configuration, before any run. Thousands
-// of targets would otherwise fill memoryGoal, and make the collector run all the time. Their
-// data counts twice, as with the default GOGC.
-func TuneGCForAgent() {
-	runtime.GC()
-	configBytes.Store(2 * liveBytes())
-}
+// ReserveMemory raises the memory limit for an agent with a number of targets. Thousands of them
+// would otherwise fill memoryGoal, and make the collector run all the time.
+func ReserveMemory(targets int) { targetBytes.Store(int64(targets) * bytesPerTarget) }
 
 // tuneGCForTranscript is called after a transcript has been loaded. If the heap is large,
 // it limits the garbage by GOGC, because memoryGoal alone would make the collector run all the time.
