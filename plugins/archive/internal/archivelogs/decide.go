@@ -346,11 +346,12 @@ func (p *planner) expiresTooLate(log *archives.Log, dataSet *archives.DataSet) b
 	inventory := log.Map.BSDS.Inventory(dataSet.Copy)
 	capacity := log.Map.Member.ArchiveCapacity()
 	isFull := capacity.Known && int64(inventory.Entries) >= capacity.Value
-	if isFull && !inventory.Oldest.EndTime.IsZero() {
-		return retention >= inventory.Newest.EndTime.Sub(inventory.Oldest.EndTime)+day
+	if isFull && !inventory.Oldest.EndTime.IsZero() && retention >= inventory.Newest.EndTime.Sub(inventory.Oldest.EndTime)+day {
+		return true
 	}
 	// The first logs of a new member give a poor forecast. With a retention of less than a year,
 	// the warning can wait until the BSDS is full.
-	lifetime, isLimited := logmap.ArchiveRateOf(log.Map.Member, p.group.Observed, retention).Lifetime()
+	const ratePeriod = 90 * day // long enough for a quiet member, and short enough to show a change
+	lifetime, isLimited := logmap.ArchiveRateOf(log.Map.Member, p.group.Observed, ratePeriod).Lifetime()
 	return isLimited && retention >= max(lifetime, 365*day)
 }

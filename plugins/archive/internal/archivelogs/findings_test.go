@@ -354,7 +354,7 @@ func TestLongRetention(t *testing.T) {
 		g := healthyGroup(t)
 		forEachCatalogEntry(g, func(e *idcams.NonVSAM) { e.Expiration.Day = e.Creation.AddDate(0, 0, c.days) })
 		if c.isQuiet {
-			g.Observed = g.Observed.Add(100 * day) // without a new archive log
+			g.Observed = g.Observed.Add(60 * day) // without a new archive log
 		}
 		request := newGroupRequest(t, recovery.Conservative, nil)
 		request.OptedIn = []sdk.Kind{sdk.KindDelete}
