@@ -330,7 +330,7 @@ func (d distributed) repair(s *truthSite) {
 		s.do("cl", s.name, "SNDRPY MSGQ(QSYS/QSYSOPR) RPY(R)")
 	}
 	if d.startAll(s) == nil && d.recreate(s) == nil {
-		if d.platform() != "ibmi" && s.isReportedCorrupt(s.readLog().restart) {
+		if d.platform() != "ibmi" && s.hasFailedRecovery && s.hasFault(flipByte) {
 			s.do("mqsc", s.name, "RESET QMGR TYPE(ADVANCELOG)")
 		}
 		s.do(d.commands.images...)

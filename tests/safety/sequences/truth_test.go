@@ -280,6 +280,15 @@ type answer struct {
 	inReport, promise string
 }
 
+func (a answer) hasFinding(code string) bool {
+	for _, f := range a.Findings {
+		if f.Code == code {
+			return true
+		}
+	}
+	return false
+}
+
 var recoverableColumn = regexp.MustCompile(`(?m)^(?:QM1|QSG1) .*  (yes|after restore|unknown|NO)\b`)
 
 // ask makes a run with the given flags, and returns what its report and the status say.
@@ -342,7 +351,7 @@ func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
 	case truth.failure != nil && promiseOf[a.Recoverable] == "kept":
 		wrong("yes, but a recovery fails", truth.failure)
 	case truth.failure != nil:
-	case a.Recoverable == "no" && !isRepaired && s.isReportedCorrupt(s.readLog().media):
+	case a.Recoverable == "no" && a.hasFinding("segment-damaged") && !isRepaired && s.isReportedCorrupt(s.readLog().media):
 		// MQ names only the segment, so mqhk cannot know that the images lie after the corrupt byte.
 		s.counts["images in a corrupt segment"]++
 	case a.Recoverable == "no" && s.hasLogOfAnyBackup():
