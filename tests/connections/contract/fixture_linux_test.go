@@ -23,6 +23,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
@@ -276,7 +277,9 @@ func (s *system) observe(t *testing.T) state {
 			observed.BackedUp = append(observed.BackedUp, object.Name)
 		}
 	}
-	if !strings.HasPrefix(s.target, "sharing_group") {
+	if strings.HasPrefix(s.target, "sharing_group") {
+		s.addBSDSCopies(t, observed.Segments)
+	} else {
 		list, err := direct.VerifyCopies(t.Context(), service.CopyFilter{})
 		if must(t, err); list.Damaged || list.Incomplete {
 			t.Fatalf("the store is damaged: %+v", list)
@@ -286,6 +289,22 @@ func (s *system) observe(t *testing.T) state {
 		}
 	}
 	return observed
+}
+
+// addBSDSCopies reads the simulator's catalog, because a plan leaves out the copies of the BSDS
+// that stay with their logs.
+func (s *system) addBSDSCopies(t *testing.T, segments map[string]string) {
+	t.Helper()
+	estate, err := sim.Open(t.Context(), s.path("estate"))
+	must(t, err)
+	defer func() { must(t, estate.Close(t.Context())) }()
+	catalog, err := estate.Group("QSG1").Catalog()
+	must(t, err)
+	for _, entry := range catalog.NonVSAM {
+		if name, ok := bsds.ParseArchiveName(entry.Name); ok && name.IsBSDSCopy {
+			segments[entry.Name] = "catalogued"
+		}
+	}
 }
 
 func describeActions(target record.Target) (actions []string) {
