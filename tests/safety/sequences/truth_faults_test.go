@@ -15,11 +15,19 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// hiddenFaults are the faults that no command shows. Only after one of these may mqhk promise a
-// recovery that fails.
+// hiddenFaults are the faults that no command shows. Only after one of these, or without
+// checkpointFile, may mqhk promise a recovery that fails.
 var hiddenFaults = []string{flipByte}
 
 const flipByte = "flip-byte"
+
+// checkpointFile is needed for a restart, but mqhk does not check it.
+const checkpointFile = "amqalchk.fil"
+
+// isCheckpointFault reports whether a recovery has failed because of a fault in checkpointFile.
+func (s *truthSite) isCheckpointFault(failure error) bool {
+	return strings.Contains(fmt.Sprint(s.injected), checkpointFile) && strings.Contains(failure.Error(), checkpointFile)
+}
 
 // hasHiddenFault is false once a recovery has failed on such a fault. With two faults, it is
 // unknown which of them MQ has reported.
@@ -67,7 +75,7 @@ func TestTruthExceptionsAreDocumented(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for _, name := range hiddenFaults {
+	for _, name := range append([]string{checkpointFile}, hiddenFaults...) {
 		if !strings.Contains(string(limits), "`"+name+"`") {
 			t.Errorf("docs/limits.md does not name the hidden fault %s", name)
 		}

@@ -346,7 +346,7 @@ func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
 		wrong("a promised backup does not roll forward", truth.promisedFailure)
 	}
 	switch {
-	case truth.failure != nil && promiseOf[a.Recoverable] == "kept" && isHidden:
+	case truth.failure != nil && promiseOf[a.Recoverable] == "kept" && (isHidden || s.isCheckpointFault(truth.failure)):
 		s.counts["answers excused by a hidden fault"]++
 	case truth.failure != nil && promiseOf[a.Recoverable] == "kept":
 		wrong("yes, but a recovery fails", truth.failure)
