@@ -213,15 +213,10 @@ func (b *builder) doubtAboutPrefix(l *memberLog, prefix string, logCopy int, lis
 	if !isWritten || !strings.EqualFold(l.member.Archive[parameter], prefix) {
 		return fmt.Sprintf("the parameters of %s do not show that it writes archive logs under %s", l.member.Name, prefix)
 	}
-	if prefix == "CSQARC1" || prefix == "CSQARC2" {
+	if isDefaultPrefix(prefix) {
 		return prefix + " is IBM's default prefix, which any queue manager may use"
 	}
-	users := slices.Clone(b.group.OtherPrefixUsers[prefix])
-	for _, other := range b.group.Members {
-		if other.Name != l.member.Name && slices.Contains(other.ArchivePrefixes(), prefix) {
-			users = append(users, other.Name)
-		}
-	}
+	users := otherPrefixUsers(b.group, l.member.Name, prefix)
 	for key, all := range listed {
 		for _, o := range all {
 			if key.prefix == prefix && o.owner != l {
@@ -236,6 +231,26 @@ func (b *builder) doubtAboutPrefix(l *memberLog, prefix string, logCopy int, lis
 		return fmt.Sprintf("%s is not older than all logs in the BSDS by both number and date, as after a cold start or with a second writer", newer[i])
 	}
 	return ""
+}
+
+// SharesPrefix reports whether another queue manager than member may write archive logs under the
+// prefix of a data set. Such logs are not deleted once they have left the BSDS.
+func SharesPrefix(g *zos.Group, member, dataSet string) bool {
+	name, _ := bsds.ParseArchiveName(dataSet)
+	return isDefaultPrefix(name.Prefix) || len(otherPrefixUsers(g, member, name.Prefix)) > 0
+}
+
+func isDefaultPrefix(prefix string) bool { return prefix == "CSQARC1" || prefix == "CSQARC2" }
+
+// otherPrefixUsers returns the other targets and members that are known to write under a prefix.
+func otherPrefixUsers(g *zos.Group, member, prefix string) []string {
+	users := slices.Clone(g.OtherPrefixUsers[prefix])
+	for _, other := range g.Members {
+		if other.Name != member && slices.Contains(other.ArchivePrefixes(), prefix) {
+			users = append(users, other.Name)
+		}
+	}
+	return users
 }
 
 // listedExtent says which offloads a BSDS lists.

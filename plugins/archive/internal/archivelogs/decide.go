@@ -5,6 +5,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
@@ -317,8 +318,10 @@ func (p *planner) obstacles(log *archives.Log) []string {
 			reasons = append(reasons, "are not catalogued")
 		case dataSet.Tape == idcams.Yes && !dataSet.Migrated:
 			reasons = append(reasons, "are on tape")
-		case !p.migrates() && p.expiresTooLate(log, dataSet):
-			reasons = append(reasons, "are retained for ever, or for longer than the BSDS lists them")
+		case !p.migrates() && isRetainedForEver(dataSet):
+			reasons = append(reasons, "are retained for ever")
+		case !p.migrates() && !p.deletesUnlisted(log, dataSet) && p.outlastsBSDS(log, dataSet):
+			reasons = append(reasons, "expire only after the BSDS has dropped them")
 		default:
 			reasons = append(reasons, "")
 		}
@@ -329,20 +332,28 @@ func (p *planner) obstacles(log *archives.Log) []string {
 // maxRetention is the highest ARCRETN and IBM's default. Sites use it to mean "for ever".
 const maxRetention = 9999 * day
 
-// expiresTooLate reports whether an archive log is retained for ever, or for longer than the BSDS
-// lists it. The BSDS does not matter if the task may delete unlisted logs.
-func (p *planner) expiresTooLate(log *archives.Log, dataSet *archives.DataSet) bool {
+func isRetainedForEver(dataSet *archives.DataSet) bool {
+	return dataSet.Expires.Never || retentionOf(dataSet) >= maxRetention
+}
+
+// retentionOf returns the time from the creation of a data set to its expiration, or 0 if the
+// catalog lacks one of the dates.
+func retentionOf(dataSet *archives.DataSet) time.Duration {
 	date, expires := logmap.Expires(dataSet.Entry)
 	if !expires || dataSet.Entry.Creation.IsZero() {
-		return dataSet.Expires.Never
+		return 0
 	}
-	retention := date.Sub(dataSet.Entry.Creation)
-	if retention >= maxRetention {
-		return true
-	}
-	if p.request.Retention.DeletesUnlisted {
-		return false
-	}
+	return date.Sub(dataSet.Entry.Creation)
+}
+
+// deletesUnlisted reports whether the task can still delete an archive log after the BSDS has dropped it.
+func (p *planner) deletesUnlisted(log *archives.Log, dataSet *archives.DataSet) bool {
+	return p.request.Retention.DeletesUnlisted && !archives.SharesPrefix(p.group, log.Member, dataSet.Log.DataSet)
+}
+
+// outlastsBSDS reports whether an archive log is retained for longer than the BSDS lists it.
+func (p *planner) outlastsBSDS(log *archives.Log, dataSet *archives.DataSet) bool {
+	retention := retentionOf(dataSet)
 	inventory := log.Map.BSDS.Inventory(dataSet.Copy)
 	capacity := log.Map.Member.ArchiveCapacity()
 	isFull := capacity.Known && int64(inventory.Entries) >= capacity.Value

@@ -343,16 +343,20 @@ func TestNeverPruned(t *testing.T) {
 // A retention of years is no obstacle if the logs can still be deleted when it ends.
 func TestLongRetention(t *testing.T) {
 	for name, c := range map[string]struct {
-		days                            int
-		isQuiet, deletesUnlisted, warns bool
+		days                                          int
+		isQuiet, deletesUnlisted, sharesPrefix, warns bool
 	}{
 		"a busy member":                  {days: 555, warns: true},
 		"a quiet member":                 {days: 555, isQuiet: true},
 		"the task deletes unlisted logs": {days: 555, deletesUnlisted: true},
+		"but the prefix is shared":       {days: 555, deletesUnlisted: true, sharesPrefix: true, warns: true},
 		"IBM's default":                  {days: 9999, isQuiet: true, deletesUnlisted: true, warns: true},
 	} {
 		g := healthyGroup(t)
 		forEachCatalogEntry(g, func(e *idcams.NonVSAM) { e.Expiration.Day = e.Creation.AddDate(0, 0, c.days) })
+		if c.sharesPrefix {
+			g.Members[1].Archive = zos.Parameters{"ARCPFX1": "MQ.QMA1.ARC1", "ARCPFX2": "MQ.QMA1.ARC2"}
+		}
 		if c.isQuiet {
 			g.Observed = g.Observed.Add(60 * day) // without a new archive log
 		}
