@@ -87,7 +87,7 @@ func (d *decider) checkReadFailures() {
 	ranges, impact := d.describeImpact(failed.lastIndex, func(kind RangeKind) bool { return kind != Hold })
 	f := finding.ForTarget(d.QueueManager, finding.SegmentDamaged, "%s needed by %s, but MQ has reported that it could not read the log from there on: %s", failed, ranges, impact)
 	d.findings = append(d.findings, f.WithRemedy("Do not stop the queue manager. If you have a good copy, replace the segment with it, and re-create the damaged object again. "+
-		"Otherwise delete and define the object. On Multiplatforms, if MQ is still writing to that extent, run `RESET QMGR TYPE(ADVANCELOG)`. "+
+		"Otherwise delete and define the object. If MQ is still writing to that segment, start a new one: with `RESET QMGR TYPE(ADVANCELOG)` on Multiplatforms, or CHGJRN on IBM i. "+
 		"Then run `{images}`, and take a new backup. See docs/will-not-start.md#if-mq-cannot-read-a-segment."))
 	d.adviseOnNotes(failed.lastIndex)
 }
