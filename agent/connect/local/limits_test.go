@@ -27,13 +27,15 @@ func TestStreamEndsAlthoughChildKeepsPipe(t *testing.T) {
 	}
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()
-	script := `setsid sh -c 'printf %100s; while test -d "$0"; do sleep 1; done' "$0" 2>&- & wait`
+	// The wrapper is killed, because it would print its end mark after the cancellation.
+	script := `kill -9 $PPID; setsid sh -c 'printf %100s; while test -d "$0"; do sleep 1; done' "$0" 2>&- & wait`
 	stream, err := New(Settings{}).Start(ctx, []string{"sh", "-c", script, t.TempDir()})
 	if err != nil {
 		t.Fatal(err)
 	}
 	defer stream.Close()
-	if _, err := stream.Read(make([]byte, 1)); err != nil {
+	// The buffer takes all the output, so that mqhk waits for the pipe, and not for this test.
+	if _, err := stream.Read(make([]byte, 1000)); err != nil {
 		t.Fatal(err)
 	}
 	cancel()
