@@ -253,6 +253,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	if !r.hasRecoveryPoints(snap) {
 		return snap, nil, nil, r.unknownPointsError(ctx, storedOfAllLogs, snap, storeErr)
 	}
+	if err := r.checkLogListed(snap); err != nil {
+		return snap, nil, nil, err
+	}
 	required, unavailable := selectRequired(restorable, snap, r.For)
 	for _, kind := range []recovery.RangeKind{recovery.DataBackup, recovery.Replay} {
 		if noted, _ := selectRequired(restorable, snap, kind); r.For != recovery.RangeUnknown && snap.Inventories[0].Requires(kind) && len(noted) > len(required) {

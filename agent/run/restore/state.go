@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -64,6 +65,24 @@ func wentBack(snap snapshot.Snapshot) bool {
 // hasRecoveryPoints reports whether it is known where the requested recoveries start.
 func (r *restorer) hasRecoveryPoints(snap snapshot.Snapshot) bool {
 	return snap.Inventories[0].HasRecoveryPoints() || snap.Inventories[0].Requires(r.For)
+}
+
+// checkLogListed returns an error if the segments on the system could not be listed. No segment
+// is then known to be missing, which must not be reported as "nothing to restore". If the list
+// is merely empty, the inventory has the required segments as absent ones.
+func (r *restorer) checkLogListed(snap snapshot.Snapshot) error {
+	inv := snap.Inventories[0]
+	if len(inv.Segments) > 0 {
+		return nil
+	}
+	var reasons []string
+	for _, f := range inv.Findings {
+		if f.Code == finding.NoResponse || f.Code == finding.ResponseInvalid || f.Code == finding.ListIncomplete {
+			reasons = append(reasons, f.Message)
+		}
+	}
+	return fmt.Errorf("nothing is restored on %s: its log could not be listed, so the missing segments are unknown: %s; correct this and restore again",
+		r.Target, cmp.Or(strings.Join(reasons, "; "), snap.IncompleteReason()))
 }
 
 // manifestHistory returns the recovery points in the newest manifest of this log, formatted

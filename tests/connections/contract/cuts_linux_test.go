@@ -10,6 +10,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/google/go-cmp/cmp"
 
@@ -17,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -347,4 +349,85 @@ func (s *system) checkCutsDuringRestores(t *testing.T, uncut uncutRun, random *r
 			}
 		})
 	}
+}
+
+// A restore that gets no response to one of its queries selects the same segments, or fails. It
+// never reports that nothing is missing from a log that it could not see.
+func TestRestoreWithLostResponses(t *testing.T) {
+	t.Parallel()
+	for _, s := range scenarios() {
+		if !s.restores {
+			continue
+		}
+		t.Run(s.name, func(t *testing.T) {
+			t.Parallel()
+			sys := newSystem(t, s)
+			sys.reset(t)
+			c := sys.connect(t, "sim")
+			c.apply(t, nil)
+			t.Run("running", c.checkLostResponses)
+			stop := []string{"sim", "control", "--estate", sys.path("estate"), "--", "endmqm", "-i", "QM1"}
+			if s.target != multiplatformsTarget {
+				stop = []string{"sim", "cl", "--estate", sys.path("estate"), "QM1", "ENDMQM MQMNAME(QM1) OPTION(*IMMED)"}
+			}
+			mqhk(t, stop...)
+			t.Run("stopped", c.checkLostResponses)
+		})
+	}
+}
+
+func (c *client) checkLostResponses(t *testing.T) {
+	selectSegments := func(t *testing.T, isLost func(mq.Query) bool) (selected []string, hasFailed bool) {
+		s := *c.Service
+		s.WrapDialer = func(d connect.Dialer) connect.Dialer { return lossyDialer{d, isLost} }
+		results, err := s.Restore(t.Context(), service.RestoreRequest{Target: "QM1", Needed: true, DryRun: true})
+		t.Log(results, err)
+		for _, r := range results {
+			if r.State == sdk.Planned {
+				selected = append(selected, r.Name())
+			}
+		}
+		return selected, err != nil || slices.ContainsFunc(results, func(r restore.Result) bool { return r.State == sdk.Failed })
+	}
+	var queries []mq.Query
+	needed, hasFailed := selectSegments(t, func(q mq.Query) bool {
+		queries = append(queries, q)
+		return false
+	})
+	if hasFailed || len(needed) == 0 {
+		t.Fatal("the restore fails or has nothing to do, although every query is answered")
+	}
+	for i, query := range queries {
+		for name, lost := range map[string][]mq.Query{"only": {query}, "from": queries[i:]} {
+			t.Run(fmt.Sprint(name, " ", i), func(t *testing.T) {
+				selected, hasFailed := selectSegments(t, func(q mq.Query) bool { return slices.Contains(lost, q) })
+				if isLeftOut := func(name string) bool { return !slices.Contains(selected, name) }; !hasFailed && slices.ContainsFunc(needed, isLeftOut) {
+					t.Errorf("without a response to %s, the restore succeeds with %v instead of %v", query, selected, needed)
+				}
+			})
+		}
+	}
+}
+
+// lossyDialer lets the queries that isLost selects time out.
+type lossyDialer struct {
+	connect.Dialer
+	isLost func(mq.Query) bool
+}
+
+func (d lossyDialer) Reader(ctx context.Context) (connect.Reader, error) {
+	r, err := d.Dialer.Reader(ctx)
+	return lossyReader{r, d.isLost}, err
+}
+
+type lossyReader struct {
+	connect.Reader
+	isLost func(mq.Query) bool
+}
+
+func (r lossyReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if r.isLost(q) {
+		return mq.Response{}, &mq.TimeoutError{Query: q, After: time.Minute}
+	}
+	return r.Reader.Query(ctx, q)
 }
