@@ -164,15 +164,20 @@ func (s *site) messages() string {
 // checkBounded checks the log after the given runs, which must span the window and two more runs.
 func (s *site) checkBounded(runs []run) {
 	last := runs[len(runs)-1]
-	begin := last.started.Add(-s.policy.window)
-	beforeWindow := slices.IndexFunc(runs, func(r run) bool { return r.ended.After(begin) }) - 1
+	lastBeforeWindowOf := func(of run) int {
+		begin := of.started.Add(-s.policy.window)
+		return slices.IndexFunc(runs, func(r run) bool { return r.ended.After(begin) }) - 1
+	}
+	beforeWindow := lastBeforeWindowOf(last)
+	// The runs are not evenly spaced, so the previous run's window may reach back one run further.
+	beforePreviousWindow := min(beforeWindow-1, lastBeforeWindowOf(runs[len(runs)-2]))
 	for i, member := range s.members {
 		const imageLag = 2 // the default of images_when_behind
 		if needed := last.logs[i].needed; needed < runs[0].logs[i].current-imageLag {
 			s.t.Errorf("the recovery points of %s stay in segment %d", member, needed)
 		}
 		onSystem := runs[beforeWindow].logs[i].needed
-		inStore := runs[beforeWindow-1].logs[i].needed // a prune first marks a copy
+		inStore := runs[beforePreviousWindow].logs[i].needed // a prune first marks a copy
 		if s.isZOS() {
 			const margin = 3            // the earlier logs that IBM advises to keep
 			onSystem = inStore - margin // a run deletes one of the two copies

@@ -113,6 +113,7 @@ type site struct {
 	policy policy
 
 	host, otherHost string
+	alwaysNameStore bool // see forgetStore
 }
 
 func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {
@@ -156,7 +157,7 @@ func (s *site) setPolicy(p policy) {
 	if p.window > 0 {
 		lines = append(lines, fmt.Sprintf(`%s = "%.0fh"`, p.setting, p.window.Hours()))
 	}
-	if p.hasStore {
+	if p.hasStore || s.alwaysNameStore {
 		lines = append(lines, `store = "vault"`)
 	}
 	if s.isZOS() {

@@ -204,6 +204,7 @@ func (s *site) failOver() {
 	// for a loss, unless the absence was longer than a day.
 	if !s.isZOS() || s.period == day {
 		s.host, s.otherHost = s.otherHost, s.host
+		s.forgetStore()
 	}
 	s.runs = nil
 	s.must(s.sim("fault", target, "crash"))
@@ -214,6 +215,17 @@ func (s *site) loseLedger() {
 	s.note("rm -rf %s", s.host)
 	s.check(os.RemoveAll(s.path(s.host)))
 	s.runs = nil
+	s.forgetStore()
+}
+
+// forgetStore is called when the ledger is replaced by one that may not know the stored copies.
+// mqhk then reads the store only if a task names it (docs/reference/unreadable-stores.md), so
+// the operator names it from now on.
+func (s *site) forgetStore() {
+	if len(s.storedSegments()) > 0 {
+		s.alwaysNameStore = true
+		s.setPolicy(s.policy)
+	}
 }
 
 // missRuns is an outage of the agent, which may be longer than the window.
