@@ -223,10 +223,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	wanted, err := selectByName(restorable, r.Segments)
-	storeErr := r.checkStoresExist(ctx)
-	if storeErr == nil {
-		storeErr = listErr
-	}
+	storeErr := cmp.Or(r.checkStoresExist(ctx), listErr)
 	cause := storeErr // why a copy that exists may not have been found
 	if cause == nil {
 		cause = r.notSearched(ctx)
