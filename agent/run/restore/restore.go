@@ -223,7 +223,10 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	wanted, err := selectByName(restorable, r.Segments)
-	storeErr := cmp.Or(r.checkStoresExist(ctx), listErr)
+	storeErr := r.checkStoresExist(ctx)
+	if storeErr == nil {
+		storeErr = listErr
+	}
 	cause := storeErr // why a copy that exists may not have been found
 	if cause == nil {
 		cause = r.notSearched(ctx)
@@ -267,6 +270,18 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		}
 		results = append(results, result)
 	}
+	results = append(results, r.defectResults(snap, restorable, cause)...)
+	if r.For == recovery.RangeUnknown {
+		results = append(results, missingFromWindow(snap, storeErr, cause)...)
+	}
+	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
+	return snap, wanted, append(results, skipped...), nil
+}
+
+// defectResults returns a failed result for each required segment that is on the system, but has
+// a visible defect. If cause is not nil, it is why a copy may not have been found.
+func (r *restorer) defectResults(snap snapshot.Snapshot, restorable []storedSegment, cause error) []Result {
+	var results []Result
 	defects := visibleDefects(snap)
 	for _, s := range r.requiredSegments(snap) {
 		if s.State == recovery.Damaged {
@@ -277,11 +292,7 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 			results = append(results, Result{Segment: s.ID, State: sdk.Failed, Evidence: defect + "; " + advice, Cause: s.State.String() + "; " + advice})
 		}
 	}
-	if r.For == recovery.RangeUnknown {
-		results = append(results, missingFromWindow(snap, storeErr, cause)...)
-	}
-	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
-	return snap, wanted, append(results, skipped...), nil
+	return results
 }
 
 // plannedSizes returns the sizes of the wanted segments that are not yet on the system.
