@@ -121,9 +121,14 @@ func (p hostPair) recheck(isWanted func(ledger.WindowPromise) bool) {
 	began := time.Now()
 	p.withAgent("a", &start, func(d *daemon.Daemon) {
 		d.Clock.Now = func() time.Time { return start.Add(speed * time.Since(began)) }
-		d.Clock.After = func(wait time.Duration) <-chan time.Time { return time.After(wait / speed) }
 		ctx, stop := context.WithCancel(p.t.Context())
 		defer stop()
+		d.Clock.After = func(wait time.Duration) <-chan time.Time {
+			if ctx.Err() != nil { // the run in progress needs real time to end
+				return time.After(wait)
+			}
+			return time.After(wait / speed)
+		}
 		done := make(chan error, 1)
 		go func() { done <- d.Serve(ctx) }()
 		isDone := func(promise ledger.WindowPromise) bool {
