@@ -53,8 +53,8 @@
 //
 // Check 4 accepts a finding only if:
 //
-//   - no task that can check it has a schedule: the target has none, or the finding may depend
-//     on the settings of a task without one;
+//   - no task that can check it has a schedule: the target has none, the finding may depend
+//     on the settings of a task without one, or it needs a cfbackup task that has none;
 //   - it has needs_apply, and no make-up run is allowed: the agent has scheduled no apply in
 //     the last six hours, or there is a blackout.
 //

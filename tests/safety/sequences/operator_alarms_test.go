@@ -101,8 +101,10 @@ func (o *operator) exemption(t *target, a alarm) string {
 	isUnscheduled := slices.ContainsFunc(o.policiesOf(t), func(p policy) bool { return p.name == name && p.period == 0 })
 	isFact := slices.ContainsFunc(lastingFaults, func(f lastingFault) bool { return slices.Contains(f.codes, a.Code) })
 	isFact = isFact && a.Code != "segment-missing" // each policy may need other backups
+	// Only the task cfbackup checks the recovery of structures, and only the nightly policy has one.
+	needsCFBackup := t.name == group && (a.Code == "recover-would-fail" || a.Code == "no-evidence")
 	switch {
-	case len(scheduled) == 0, isUnscheduled && !isFact:
+	case len(scheduled) == 0, isUnscheduled && !isFact, needsCFBackup && o.nightly.period == 0:
 		return "no task that can check it has a schedule"
 	case a.NeedsApply && (isFrozen || !mayMakeUp):
 		return "it needs an apply, and none is allowed"
