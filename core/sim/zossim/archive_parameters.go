@@ -1,6 +1,7 @@
 package zossim
 
 import (
+	"cmp"
 	"maps"
 	"slices"
 	"strconv"
@@ -129,7 +130,8 @@ func (m *member) archiveCreation(number int, stamp string) (time.Time, error) {
 	}
 	at := m.archiveChangeFor(number).At
 	if i := slices.IndexFunc(m.log.bsds.Archives, func(a archiveLog) bool { return a.Number == number }); i >= 0 {
-		at = lrsnTime(m.log.bsds.Archives[i].EndLRSN)
+		listed := m.log.bsds.Archives[i]
+		at = lrsnTime(cmp.Or(listed.OffloadLRSN, listed.EndLRSN))
 	}
 	return m.group.wallClock(at).Truncate(24 * time.Hour), nil
 }

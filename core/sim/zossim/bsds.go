@@ -58,6 +58,8 @@ type archiveLog struct {
 	logRange
 	Number int
 	Stamp  string // the date and time parts of the data set name; see archiveStamp
+	// OffloadLRSN is the time of the offload. It is 0 in an entry from CSQJU003 or mqhk 0.3.0.
+	OffloadLRSN uint64 `json:",omitzero"`
 	// Names replaces the names that Number and Stamp give. Only CSQJU003 sets it.
 	Names logNames `json:",omitzero"`
 }
@@ -265,7 +267,7 @@ func (l *memberLog) logMap() bsds.Report {
 			if entry.DataSet == "" {
 				continue
 			}
-			created := cmp.Or(a.EndLRSN, l.bsds.Utility)
+			created := cmp.Or(a.OffloadLRSN, a.EndLRSN, l.bsds.Utility)
 			entry.Created = g.wallClock(lrsnTime(created)).Time
 			storage := l.archiveStorage(a.Number)
 			entry.Volume = storage.volume

@@ -339,7 +339,7 @@ func (l *memberLog) offload() error {
 // an active log.
 func (l *memberLog) archive(from *activeLog, content []byte) error {
 	d := l.group.disk
-	a := archiveLog{logRange: from.logRange, Number: l.nextArchiveNumber()}
+	a := archiveLog{logRange: from.logRange, Number: l.nextArchiveNumber(), OffloadLRSN: lrsnAt(l.group.now())}
 	a.Stamp = l.archiveStamp(a.Number)
 	bsdsCopy, err := json.Marshal(&l.bsds)
 	written := content[:min(len(content), wal.HeaderSize+int(a.End-a.Start))]

@@ -112,20 +112,33 @@ func TestContradictoryData(t *testing.T) {
 	}
 }
 
-// If the catalog says that a data set was created long after the end of the log that the
-// BSDS records under that name, the data set may hold a different log. It must not be
-// deleted.
+// If the catalog says that a data set was created long after the offload that the BSDS records
+// under that name, the data set may hold a different log. It must not be deleted. A late offload
+// alone is no such sign.
 func TestRecreatedDataSetIsKept(t *testing.T) {
-	g := defaultGroup()
-	name := archiveEntry(g, 0, 0, 2).DataSet
-	for i := range g.Members[0].Archives.NonVSAM {
-		if e := &g.Members[0].Archives.NonVSAM[i]; e.Name == name {
-			e.Creation = archiveEntry(g, 0, 0, 2).EndTime.Add(72 * time.Hour)
-		}
-	}
-	for _, set := range deletedDataSets(archives.Build(g, archives.Rules{}))["QMA1"] {
-		if set.DataSet == name {
-			t.Errorf("%s is deleted, want it kept", name)
+	const notShown = -1
+	for _, offloadDays := range []int{notShown, 0, 1, 3, 7, 30} {
+		for _, laterDays := range []int{0, 1, 3, 30} {
+			g := defaultGroup()
+			log := archiveEntry(g, 0, 0, 2)
+			offloaded := log.EndTime
+			log.Created = time.Time{}
+			if offloadDays != notShown {
+				offloaded = offloaded.AddDate(0, 0, offloadDays)
+				log.Created = offloaded
+			}
+			for i := range g.Members[0].Archives.NonVSAM {
+				if e := &g.Members[0].Archives.NonVSAM[i]; e.Name == log.DataSet {
+					e.Creation = offloaded.AddDate(0, 0, laterDays)
+				}
+			}
+			isDeleted := false
+			for _, set := range deletedDataSets(archives.Build(g, archives.Rules{}))["QMA1"] {
+				isDeleted = isDeleted || set.DataSet == log.DataSet
+			}
+			if want := laterDays <= 1; isDeleted != want {
+				t.Errorf("offloaded after %d days, catalogued %d days later: deleted is %t, want %t", offloadDays, laterDays, isDeleted, want)
+			}
 		}
 	}
 }

@@ -128,9 +128,16 @@ func (m *Map) IsInActiveLogs(log *bsds.Log) bool {
 
 // IsRecreated reports whether a catalog entry, which may be nil, is newer than the log of
 // that name in the BSDS. In that case the name was reused or the data set is a copy.
+//
+// An offload can be stuck for days, so the time of the log's last record is not enough. The BSDS
+// also has the time of the offload, or of the NEWLOG that listed the log (IBM topic q022440_).
 func IsRecreated(entry *idcams.NonVSAM, log *bsds.Log) bool {
 	const tolerance = 48 * time.Hour // the BSDS has GMT, the catalog local dates
-	return entry != nil && !entry.Creation.IsZero() && !log.EndTime.IsZero() && entry.Creation.After(log.EndTime.Add(tolerance))
+	if entry == nil || log.EndTime.IsZero() {
+		return false
+	}
+	earliest := entry.Creation.Add(-tolerance)
+	return earliest.After(log.EndTime) && earliest.After(log.Created)
 }
 
 // IsUnwritten reports whether an RBA is beyond the end of the log. The ranges in the BSDS
