@@ -50,12 +50,12 @@ func (r *logReader) readDirectory() {
 	if _, name := mq.SplitPath(path); name != "active" && !slices.ContainsFunc(files, isExtent) {
 		// Extents are in the subdirectory "active", which some MQ versions may omit from
 		// LOGPATH.
-		if inner, answered := r.listDirectory(mq.JoinPath(path, "active")); answered {
-			path = mq.JoinPath(path, "active")
-			files = inner
+		r.facts.Log.Directory = mq.JoinPath(path, "active")
+		files, ok = r.listDirectory(r.facts.Log.Directory)
+		if !ok {
+			return
 		}
 	}
-	r.facts.Log.Directory = path
 	r.classifyFiles(files)
 	r.verifyDirectory(files, reported)
 }

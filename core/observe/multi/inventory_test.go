@@ -260,3 +260,14 @@ func TestHoldsAndHistory(t *testing.T) {
 		t.Errorf("deleted %s, which was written after it was last seen unneeded", got)
 	}
 }
+
+// If the extents cannot be listed, none of them is known to be missing, and a restore must not
+// take the parent for their directory.
+func TestUnlistedActiveDirectory(t *testing.T) {
+	for _, logPath := range []string{"/QM1/active)", "/QM1)"} {
+		facts := defaultLog().edit(t, qmstatus, "/QM1/active/)", logPath).without(activeDir).read(t)
+		if len(facts.Inventory.Segments) > 0 || facts.Log.Directory != "/var/mqm/log/QM1/active" {
+			t.Errorf("LOGPATH(...%s: got %d extents in %s", logPath, len(facts.Inventory.Segments), facts.Log.Directory)
+		}
+	}
+}
