@@ -22,6 +22,7 @@ const (
 // alarm is a finding in the output of mqhk status.
 type alarm struct {
 	Code, Severity, Task string
+	Object               string
 	NeedsApply           bool `json:"needs_apply"`
 	Related              []alarm
 }
@@ -102,7 +103,7 @@ func (o *operator) exemption(t *target, a alarm) string {
 	isFact := slices.ContainsFunc(lastingFaults, func(f lastingFault) bool { return slices.Contains(f.codes, a.Code) })
 	isFact = isFact && a.Code != "segment-missing" // each policy may need other backups
 	// Only the task cfbackup checks the recovery of structures, and only the nightly policy has one.
-	needsCFBackup := t.name == group && (a.Code == "recover-would-fail" || a.Code == "no-evidence")
+	needsCFBackup := t.name == group && (a.Code == "recover-would-fail" || a.Code == "no-evidence" && a.Object == "recoverable")
 	switch {
 	case len(scheduled) == 0, isUnscheduled && !isFact, needsCFBackup && o.nightly.period == 0:
 		return "no task that can check it has a schedule"
