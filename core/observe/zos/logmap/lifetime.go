@@ -79,7 +79,17 @@ func (m *Map) ArchiveExpires(log *bsds.Log) (time.Time, bool) {
 		return Expires(m.Entry(log.DataSet))
 	}
 	days := m.Member.ArchiveRetention().Value
-	return log.EndTime.Truncate(day).AddDate(0, 0, int(days)), days > 0 && !log.EndTime.IsZero()
+	return m.earliestOffload(log).Truncate(day).AddDate(0, 0, int(days)), days > 0 && !log.EndTime.IsZero()
+}
+
+// earliestOffload returns the earliest time at which an archive log can have been written. Its
+// entry in the BSDS has that time, unless CSQJU003 may have added the entry for an older data set.
+func (m *Map) earliestOffload(log *bsds.Log) time.Time {
+	const longestJob = time.Hour
+	if log.Created.After(log.EndTime) && log.Created.After(m.BSDS.Utility.Add(longestJob)) {
+		return log.Created
+	}
+	return log.EndTime
 }
 
 // Expires returns the expiration date in the catalog entry of a data set, which is the
