@@ -464,7 +464,8 @@ func (*writer) nearestExtent(ctx context.Context, dir *logDir, number int) (stri
 		}
 	}
 	if nearest == "" {
-		return "", fmt.Errorf("%s contains no other extent to take the size and owner from", dir.path)
+		return "", fmt.Errorf("%s contains no other extent to take the size and owner from; "+
+			"check that its file system is mounted, and see docs/will-not-start.md#if-the-log-directory-is-missing-or-empty", dir.path)
 	}
 	return nearest, nil
 }

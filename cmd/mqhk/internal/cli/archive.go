@@ -43,6 +43,9 @@ func (a *app) archiveListCommand() *cobra.Command {
 		Long: `List the copies in the stores. Copies of consecutive segments share a row, whose
 range FIRST..LAST has no gaps. CREATED is the time of the newest copy, in UTC.
 
+With TARGET, only the stores that the target uses are read. To search a former
+store too, name it with --store, or leave out TARGET.
+
 With --verbose, each copy has a row. For journal receivers it also shows the
 attach and detach times (OPENED, CLOSED) as the IBM i system reported them, in its
 local time.

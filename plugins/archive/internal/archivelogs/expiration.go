@@ -136,7 +136,7 @@ func (p *planner) expirationFindings(log *archives.Log, needs needs) []finding.F
 	f := p.newFinding(finding.SegmentAtRisk, "%s: %s needed for recovery may expire too early: %s expires on %s; %s",
 		log.Member, humanize.Count(len(list), "log range"), first.name, first.date.Format(time.DateOnly), p.describeNeed(first.neededBy)).
 		About(log.Member).WithRemedy("%s", first.neededBy.remedy("keep archive logs longer: "+
-		"ARCRETN for new ones, IDCAMS ALTER for existing ones. Check the management class too."))
+		"ARCRETN for new ones, IDCAMS ALTER or your tape management system for existing ones. Check the management class too."))
 	if first.isImminent {
 		f.Severity = finding.Critical
 	}

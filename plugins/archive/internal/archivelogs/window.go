@@ -57,7 +57,8 @@ func (p *planner) windowFindings() []finding.Finding {
 	}
 	var remedy string
 	if days := required["ARCRETN"]; days > 0 {
-		remedy = fmt.Sprintf("Set ARCRETN(%d) or more (SET ARCHIVE, CSQ6ARVP), and extend the existing archive logs (IDCAMS ALTER). ", days)
+		remedy = fmt.Sprintf("Set ARCRETN(%d) or more (SET ARCHIVE, CSQ6ARVP), and extend the existing archive logs "+
+			"(IDCAMS ALTER, or your tape management system). If some have already expired, back up the page sets now. ", days)
 	}
 	switch entries := required["MAXARCH"]; {
 	case entries > bsds.MaxArchives:
