@@ -53,6 +53,14 @@ func TestRevertAndFailover(t *testing.T) {
 	})
 }
 
+// A host that does not know the store must raise an alarm while a clone's prune can still be stopped.
+func TestCloneAndUnknownStore(t *testing.T) {
+	const sequence = "apply:fast-startup clone:with-ledger apply:no-store other-runs failover:stop wait other-prunes"
+	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
+		play(t, t, p, root, strings.Fields(sequence))
+	})
+}
+
 func TestRandomSequences(t *testing.T) {
 	testrun.Checks(t, 1, 500) // for each platform
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {

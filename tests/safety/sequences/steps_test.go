@@ -164,7 +164,20 @@ func (s *site) prune(string) {
 // wait lets the grace period of a prune pass. Production applies its policy in that time.
 func (s *site) wait(string) {
 	s.waitOneWeek()
+	if s.other != (host{}) && s.report.critical && !s.report.recoverable {
+		s.nameStoreAgain()
+	}
 	s.must(s.sim(s.active, "advance", "168h5m"))
+}
+
+// nameStoreAgain is the operator's response to an alarm about lost log. If neither the policy nor
+// the ledger knows the store, an apply cannot save the copies there from the prune of a clone.
+func (s *site) nameStoreAgain() {
+	policy, err := os.ReadFile(s.path(s.active.dir, "mqhk.d/policy.hcl"))
+	s.check(err)
+	if !strings.Contains(string(policy), "vault") {
+		s.apply("conservative")
+	}
 }
 
 func (s *site) waitOneWeek() {
