@@ -151,13 +151,7 @@ func (s *site) recover(queueDamaged bool) {
 	s.hasRestored = true
 	refused := false
 	restore := func(recovery string) {
-		r := s.mqhk(s.active, "archive", "restore", "QM1", "--for", recovery)
-		// After a revert, the other host may have saved a receiver again, and this host's ledger
-		// cannot tell that from a forgery. See docs/guides/stores.md#if-a-copy-was-altered.
-		maybeSavedAgain := s.platform.name == "ibmi" && slices.Contains(s.sequence, "revert")
-		if !r.ok() && maybeSavedAgain && strings.Contains(r.stderr, "the ledger has another checksum") {
-			r = s.mqhk(s.standby, "archive", "restore", "QM1", "--for", recovery)
-		}
+		r := s.restore("--for", recovery)
 		refused = refused || !r.ok()
 	}
 	attempt := func() bool {
@@ -172,7 +166,8 @@ func (s *site) recover(queueDamaged bool) {
 			return true
 		}
 		restore("media")
-		return s.sim(s.active, s.recreate...).ok()
+		r := s.sim(s.active, s.recreate...)
+		return r.ok() || strings.Contains(r.stderr, "AMQ7082") // the start has already recovered the queue
 	}
 	if attempt() {
 		return
@@ -186,6 +181,19 @@ func (s *site) recover(queueDamaged bool) {
 		}
 	}
 	s.judgeLoss("the recovery failed", s.report.recoverable)
+}
+
+// restore runs "mqhk archive restore" on production.
+func (s *site) restore(args ...string) result {
+	args = append([]string{"archive", "restore", "QM1"}, args...)
+	r := s.mqhk(s.active, args...)
+	// After a revert, the other host may have saved a receiver again, and this host's ledger
+	// cannot tell that from a forgery. See docs/guides/stores.md#if-a-copy-was-altered.
+	maybeSavedAgain := s.platform.name == "ibmi" && slices.Contains(s.sequence, "revert")
+	if !r.ok() && maybeSavedAgain && strings.Contains(r.stderr, "the ledger has another checksum") {
+		return s.mqhk(s.standby, args...)
+	}
+	return r
 }
 
 // judgeLoss fails the test unless injected damage explains a failed recovery, and mqhk
@@ -221,7 +229,7 @@ func (s *site) restoreNotedLog(b backup) {
 		return names
 	}
 	if names := missing(); names != nil {
-		s.mqhk(s.active, append([]string{"archive", "restore", "QM1"}, names...)...)
+		s.restore(names...)
 	}
 	if names := missing(); names != nil {
 		s.judgeLoss("check 2: the note of step "+strconv.Itoa(b.step)+" covers "+names[0]+", which cannot be restored", false)

@@ -50,6 +50,7 @@ func TestRevertAndFailover(t *testing.T) {
 	const sequence = "apply:fast-startup backup work apply revert work failover apply apply failover apply"
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
 		play(t, t, p, root, strings.Fields(sequence))
+		play(t, t, p, root, strings.Fields(sequence+" restore-data")) // which restores by name
 	})
 }
 

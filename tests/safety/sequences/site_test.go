@@ -58,9 +58,11 @@ func newSite(t *testing.T, f failer, p *platform, root string) *site {
 	s.setUp(t, func() {
 		s.create(s.active, time.Date(2026, 1, 5, 10, 0, 0, 0, time.UTC))
 		s.runWorkload(s.active)
-		s.must(s.mqhk(s.active, "run"))
-		s.must(s.mqhk(s.standby, "run"))
 	})
+	// These runs are no part of the fixture: mqhk deletes nothing in a log directory that was
+	// replaced by a copy since its last run.
+	s.must(s.mqhk(s.active, "run"))
+	s.must(s.mqhk(s.standby, "run"))
 	return s
 }
 

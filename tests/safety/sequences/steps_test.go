@@ -93,6 +93,9 @@ func (s *site) runPolicy(args ...string) {
 	if report, ok := parseReport(r); ok {
 		s.report, s.diskChanged = report, false
 	}
+	if s.step == 1 && !r.ok() { // a site that blocks deletion would pass every other check
+		s.fail("a run on a new site is not ok:\n%s", r.stdout)
+	}
 	if r.status != 0 && r.status != 3 && !s.diskLimited && !s.copyDamaged {
 		s.fail("a run failed on a healthy system:\n%s", r.stderr)
 	}
