@@ -223,6 +223,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 		return snap, nil, nil, err
 	}
 	wanted, err := selectByName(restorable, r.Segments)
+	if err == nil {
+		err = checkFitsChain(wanted, snap, r.Segments)
+	}
 	storeErr := r.checkStoresExist(ctx)
 	if storeErr == nil {
 		storeErr = listErr

@@ -246,14 +246,39 @@ func findByName(all []storedSegment, segment string) (int, error) {
 	return 0, ambiguousError(all, all[found[0]].id())
 }
 
+// checkFitsChain refuses a receiver that has the name of a lost one, but not its place in the
+// chain, as after the system was restored from a backup. No recovery could use it, and later
+// restores would skip the right receiver. The operator can still select it as NAME@TIME.
+func checkFitsChain(wanted []storedSegment, snap snapshot.Snapshot, arguments []string) error {
+	if len(wanted) == 0 {
+		return nil
+	}
+	_, unavailable := selectRequired(wanted, snap, recovery.RangeUnknown)
+	for _, seg := range wanted {
+		if seg.position > 0 || seg.opened.IsZero() { // for extents, see otherlog.go
+			continue
+		}
+		id := seg.id()
+		isRequired := slices.ContainsFunc(unavailable, func(m missingRange) bool { return m.first == id })
+		hasTime := slices.ContainsFunc(arguments, func(argument string) bool { return strings.Contains(argument, id.Name+"@") })
+		if isRequired && !hasTime {
+			return fmt.Errorf("%s: the only usable copy does not fit the current chain of receivers, so it may be from before a restore of the journal; "+
+				"look for another with mqhk archive list, or select this one as %s@%s", id, id.Name, seg.closed.Format(selectorLayout))
+		}
+	}
+	return nil
+}
+
+// selectorLayout is the layout of the time in NAME@TIME.
+const selectorLayout = "2006-01-02T15:04:05"
+
 // ambiguousError lists the segments that share a name, so that the operator can choose
 // one.
 func ambiguousError(all []storedSegment, id recovery.SegmentID) error {
-	const layout = "2006-01-02T15:04:05"
 	var list []string
 	for _, seg := range all {
 		if seg.id() == id {
-			list = append(list, fmt.Sprintf("%s@%s to %s", id.Name, seg.opened.Format(layout), seg.closed.Format(layout)))
+			list = append(list, fmt.Sprintf("%s@%s to %s", id.Name, seg.opened.Format(selectorLayout), seg.closed.Format(selectorLayout)))
 		}
 	}
 	return fmt.Errorf("%s: %w; select one by its attach or detach time: %s", id, ErrAmbiguous, strings.Join(list, "; "))
