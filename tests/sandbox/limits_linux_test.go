@@ -69,6 +69,7 @@ func takeThreads(count int) {
 }
 
 func writeFiles(count, size int, deletes bool) error {
+	block := make([]byte, min(size, 1<<20)) // under the race detector, a whole file exceeds the limit of memory
 	for i := range count {
 		file, err := os.Create(fmt.Sprint(os.TempDir(), "/", i))
 		if err != nil {
@@ -77,8 +78,11 @@ func writeFiles(count, size int, deletes bool) error {
 		if deletes {
 			err = os.Remove(file.Name())
 		}
-		if _, writeErr := file.Write(make([]byte, size)); writeErr != nil || err != nil {
-			return errors.Join(err, writeErr)
+		for written := 0; written < size && err == nil; written += len(block) {
+			_, err = file.Write(block)
+		}
+		if err != nil {
+			return err
 		}
 		if deletes {
 			kept = append(kept, file)
