@@ -44,7 +44,7 @@ func (o Options) describeStorage(ctx context.Context, j job) sdk.Storage {
 		Growth:       growthUntilNextRun(watch),
 		GrowthPerDay: watch.Growth.BytesPerDay,
 		Images:       watch.Images,
-		HoldsEndIn:   o.holdsEndIn(ctx, j),
+		HoldsEndIn:   atLeastUntilNextRun(o.holdsEndIn(ctx, j), watch),
 		WantsOptions: o.BytesToFree > 0,
 	}
 	for _, c := range j.constraints[1:] {
@@ -63,8 +63,8 @@ func (o Options) describeStorage(ctx context.Context, j job) sdk.Storage {
 	return request
 }
 
-// holdsEndIn returns the value of sdk.Storage.HoldsEndIn. It is only for a forecast, and the plan
-// reports a ledger that cannot be read, so an error counts as a hold without an end.
+// holdsEndIn returns the time until the last hold expires, or 0. It is only for a forecast, and the
+// plan reports a ledger that cannot be read, so an error counts as a hold without an end.
 func (o Options) holdsEndIn(ctx context.Context, j job) time.Duration {
 	if o.Ledger == nil {
 		return 0
@@ -85,6 +85,16 @@ func (o Options) holdsEndIn(ctx context.Context, j job) time.Duration {
 		longest = max(longest, h.Until.Sub(now))
 	}
 	return longest
+}
+
+// atLeastUntilNextRun extends a wait that ends before the next run from cron, because only a run
+// frees the disk. An agent starts one when the disk requires it. A wait of 0 has no end.
+func atLeastUntilNextRun(wait time.Duration, watch record.Watch) time.Duration {
+	if wait == 0 || watch.Interval > 0 {
+		return wait
+	}
+	gap := min(watch.Growth.LongestGap, 24*time.Hour) // a longer one may have been an outage
+	return max(wait, gap)
 }
 
 // lastWatch returns the zero value if there is none. The estimates are then only rougher.

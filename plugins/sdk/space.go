@@ -14,6 +14,7 @@ type Storage struct {
 	Images       ImageHistory `json:"images,omitzero"`         // from the latest [SpacePlan] of a recorded run
 	GrowthPerDay int64        `json:"growth_per_day,omitzero"` // as last measured; 0 if unknown
 	// HoldsEndIn is the time until the last hold on the target expires. It is 0 if one has no end.
+	// Without an agent, it is otherwise at least the expected time until the next run.
 	HoldsEndIn time.Duration `json:"holds_end_in,omitzero"`
 	// OtherRules are those of the other tasks on the target. The host defers what they keep.
 	OtherRules []recovery.RetentionRule `json:"other_rules,omitzero"`

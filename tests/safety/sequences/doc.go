@@ -100,7 +100,8 @@
 //  2. each run whose images caused any other rollback has reported it, and no other run has;
 //     where a unit is always at risk, that happens only once;
 //  3. the disk fills earlier with mqhk only after a warning;
-//  4. the images are recorded on the first night if no unit of work is at risk.
+//  4. the images are recorded on the first night if no unit of work is at risk; they may fail
+//     once, with a finding, if the deep queue does not fit in the active log.
 //
 // With -v, it logs the number of images, rollbacks and full disks. To play a range of sites:
 //

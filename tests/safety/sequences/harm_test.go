@@ -134,6 +134,10 @@ func TestHarmOfKnownSites(t *testing.T) {
 			harmCase{extentMiB: 1, extents: 20, deepMiB: 6, dailyMiB: 6, unitLength: time.Second, holdHours: 40, freeDays: 0.8, seed: 4},
 			func(n harmTally) bool { return n.fullWith == 0 },
 		},
+		"a hold that ends between two runs from cron": {
+			harmCase{extentMiB: 1, extents: 20, deepMiB: 1, dailyMiB: 6, unitLength: 40 * time.Minute, holdHours: 30, freeDays: 1, seed: 117},
+			func(n harmTally) bool { return n.fullWithout == 0 },
+		},
 		"the agent, a stop and a hold": {
 			harmCase{extentMiB: 1, extents: 12, deepMiB: 8, dailyMiB: 10, unitLength: 10 * time.Minute, unitsOpen: 1, hasAgent: true,
 				stopHours: 2, holdHours: 60, freeDays: 0.3, seed: 5},
@@ -197,6 +201,8 @@ type harmSite struct {
 	filledAt time.Time // the end of the hour in which the disk filled
 	warnedAt time.Time // when status first warned of the disk
 
+	hasAppliedSinceLimit bool // cron has run since limitDisk
+
 	rollbacks []multisim.Rollback
 	applies   []record.Target
 }
@@ -223,6 +229,7 @@ func (c harmCase) play(t *testing.T, hasMqhk bool) *harmSite {
 		}
 		if hasMqhk && !c.hasAgent && hour%24 == 23 {
 			s.mqhk(local, "run", "--apply")
+			s.hasAppliedSinceLimit = hour > 30
 		}
 		if hasMqhk && c.holdHours > 0 && hour >= 30 && s.warnedAt.IsZero() {
 			s.lookForWarning()
@@ -355,6 +362,9 @@ func (s *harmSite) checkDisk(without *harmSite, tally *harmTally) {
 	if !without.filledAt.IsZero() && !s.filledAt.Before(without.filledAt) {
 		return
 	}
+	if !s.hasAgent && !s.hasAppliedSinceLimit {
+		return // the plays differ only in how full their current extent was
+	}
 	tally.fullEarlier++
 	if s.warnedAt.IsZero() || !s.warnedAt.Before(s.filledAt) {
 		s.fail("the disk filled by %s without a warning first; without mqhk: %s", s.filledAt, without.filledAt)
@@ -366,6 +376,9 @@ func (s *harmSite) checkDisk(without *harmSite, tally *harmTally) {
 // at risk. That is so if none lasts until the next look, or if the images are small.
 func (s *harmSite) checkImages(tally *harmTally) {
 	var firstImages string
+	// It is unknown whether real MQ can record a queue that exceeds the active log, so mqhk tries once.
+	mayFail := s.deepMiB > (s.extents-1)*s.extentMiB
+	hasFailed := false
 	for _, apply := range s.applies {
 		for _, a := range apply.Actions {
 			switch {
@@ -377,6 +390,8 @@ func (s *harmSite) checkImages(tally *harmTally) {
 				if firstImages == "" || apply.Observed < firstImages {
 					firstImages = apply.Observed
 				}
+			case mayFail && !hasFailed && finding.Has(apply.Findings, finding.ImagesNotRecorded):
+				hasFailed = true
 			default:
 				s.fail("rcdmqimg is %s: %s", a.Outcome, a.Evidence)
 			}
@@ -385,7 +400,7 @@ func (s *harmSite) checkImages(tally *harmTally) {
 	unitsAreBrief := s.unitsOpen == 0 || s.unitLength <= 5*time.Second
 	imagesAreSmall := s.deepMiB*10 <= s.extents*s.extentMiB*3 && s.extents > 8
 	areDue := s.deepMiB+s.dailyMiB/3 >= 2*s.extentMiB // applications write at least that much of dailyMiB
-	if areDue && (unitsAreBrief || imagesAreSmall) && !strings.HasPrefix(firstImages, "2026-01-06T02:0") {
+	if areDue && !hasFailed && (unitsAreBrief || imagesAreSmall) && !strings.HasPrefix(firstImages, "2026-01-06T02:0") {
 		s.fail("nothing was at risk, but the first images were recorded at %q", firstImages)
 	}
 }
