@@ -266,7 +266,7 @@ func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	if e.growthUntilNextRun()+d.Excess(finding.CriticalPercent) < 0 {
 		return finding.Finding{}, false
 	}
-	reason := fmt.Sprintf("at %s a day, it will be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
+	reason := fmt.Sprintf("at about %s a day, it may be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
 	return d.Forecast(w.Target, reason).WithRemedy("Enlarge the disk, or let an apply run sooner: schedule it more often, or shorten the blackout."), true
 }
 
@@ -296,11 +296,13 @@ func (e Evidence) storeForecast(d disk.Disk) (finding.Finding, bool) {
 // are expected as often as they have come so far.
 func (e Evidence) growthUntilNextRun() int64 {
 	w := e.Watch
-	wait := min(w.Growth.LongestGap, e.MaxAge)
 	if w.Interval > 0 {
-		wait = max(e.NextRun.Sub(w.At), minWatchAge)
+		return w.Growth.Within(max(e.NextRun.Sub(w.At), minWatchAge))
 	}
-	return w.Growth.Within(wait)
+	// Nothing would notice a busier day in time. With a margin of a sixth, a disk that stays below
+	// 80% still has no alarm.
+	growth := w.Growth.Within(min(w.Growth.LongestGap, e.MaxAge))
+	return growth + growth/6
 }
 
 func (e Evidence) watchMaxAge() time.Duration {

@@ -61,6 +61,7 @@ func TestSpaceOfKnownSites(t *testing.T) {
 		"images under a note":     {platform: "multiplatforms", workloads: []string{"night-batch"}, policy: "conservative", notes: "kept", cronHours: 24, days: 2, size: enoughSize, seed: 27},
 		"no room for a save file": {platform: "ibmi", workloads: []string{"documents", "deep", "office"}, policy: "fast-startup", cronHours: 24, days: 3, size: 0.7, seed: 20},
 		"peak between two runs":   {platform: "multiplatforms", workloads: []string{"office", "documents"}, policy: "conservative", cronHours: 6, days: 2, size: 0.7, seed: 88},
+		"a busier day under cron": {platform: "ibmi", workloads: []string{"documents"}, policy: "conservative", cronHours: 24, days: 2, size: 0.7, seed: 14},
 		"archiving in a batch":    {platform: "multiplatforms", workloads: []string{"night-batch"}, policy: "aggressive", management: "archive", days: 2, size: 0.7, seed: 93},
 	} {
 		t.Run(name, func(t *testing.T) {
