@@ -31,8 +31,8 @@ func FuzzParseUserSpace(f *testing.F) {
 }
 
 // MQ also reports recovery points in messages. A message has tokens (its raw data), a
-// text and a second-level (help) text. A point that is parsed from them must have a
-// receiver name or a time, no name if the receiver was deleted, and a valid library.
+// text and a second-level (help) text. A point that is parsed from them may be empty, but not
+// if the text names a receiver. It has no name if the receiver was deleted, and a valid library.
 func FuzzMessagePoint(f *testing.F) {
 	f.Add("AMQA000008LIBA      20260527140535123", "journal information", "")
 	f.Add("", "entry 2026-03-06 19.40.03, receiver AMQA000043 in QMPAYROLL", "")
@@ -43,7 +43,8 @@ func FuzzMessagePoint(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if point.name == "" && point.entryTime.IsZero() || point.deleted && point.name != "" || point.library != "" && !isObjectName(point.library) {
+		ignoresReceiver := point.isEmpty() && !point.deleted && len(receiversIn(text)) > 0
+		if ignoresReceiver || point.deleted && point.name != "" || point.library != "" && !isObjectName(point.library) {
 			t.Errorf("message %q, %q, %q gave the invalid point %+v", tokens, text, secondLevel, point)
 		}
 	})
