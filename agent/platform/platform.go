@@ -123,6 +123,11 @@ type Snapshot struct {
 	// Decider replaces [recovery.Decide] on a platform with additional rules. It is
 	// not safe for concurrent use.
 	Decider func(Retention) recovery.Decision
+	// AfterBackups is set on a platform with structures, and is only for the preview of a dry run.
+	// It returns what one run of a task would remove if all structures had just been backed up, with
+	// the verdict Delete, or Archive for a migration. The task's own retention comes first, and then those that
+	// constrain it. deleteCopy is the only log copy from which the task removes, or 0.
+	AfterBackups func(retentions []Retention, deleteCopy int) recovery.Decision
 }
 
 // SegmentInfo is the metadata of a segment that its inventory does not hold.

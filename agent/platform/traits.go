@@ -1,6 +1,7 @@
 package platform
 
 import (
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -21,6 +22,8 @@ type Traits struct {
 	QueuesJobs bool
 	// OptIns names, for a kind of action, the capability without which it is only reported.
 	OptIns map[sdk.Kind]string
+	// MovesPoints lists the commands that advance a recovery point, so that more segments can be removed.
+	MovesPoints []classify.Verb
 
 	// ReadsLogOnDemand is set if the log is expensive to read. The agent then takes a snapshot
 	// only for actions on segments or for a recovery window, and records only its backup points.

@@ -78,8 +78,10 @@ type Run struct {
 	Trigger string `json:"trigger,omitempty"`
 	// Skipped lists the tasks that another agent had locked or already run.
 	Skipped []Skipped `json:"skipped,omitempty"`
-	// Plan identifies the saved plan that was applied, if any.
+	// Plan identifies the saved plan that was written or applied, if any.
 	Plan string `json:"plan,omitempty"`
+	// PlanExpires is the time until which the saved plan that was written can be applied, RFC 3339.
+	PlanExpires string `json:"plan_expires,omitempty"`
 	// Released lists the tasks that other runs could repeat before this one ended.
 	Released []Released `json:"released,omitempty"`
 }
@@ -169,6 +171,8 @@ type Target struct {
 	LogBefore       int64             `json:"log_before,omitzero"`  // bytes of log before an apply that planned again; Totals are then those of the last plan
 	Stores          []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
 	Reclaim         *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
+	Afterwards      Afterwards        `json:"afterwards,omitzero"`  // only in a dry run, and absent if there is nothing to say
+	Prunes          bool              `json:"prunes,omitempty"`     // in a dry run or with a saved plan: the policy has a separate task that deletes old copies from a store
 	Totals          Totals            `json:"totals"`
 
 	// NeedsFirstRun is set in a plan that is not recorded, if an apply would only be a dry run.
@@ -278,6 +282,13 @@ type Scenario struct {
 //   - unlisted: an archive log that is too old to be in the BSDS; its size is an estimate
 //   - absent: not on the system
 //   - unknown: never deleted
+//
+// In a dry run, a segment that the plan does not delete may have a mark in the field afterwards. An apply may
+// then remove it after the plan's actions, for example because its media images have moved the recovery point:
+//   - delete: mqhk may delete it
+//   - archive+delete: mqhk may copy it to the store, and then delete it
+//   - migrate: mqhk may migrate it (z/OS)
+//   - remove-by-mq: the queue manager itself may remove or reuse it
 type Segment struct {
 	Name         string `json:"name"`              // as IBM MQ names it
 	Library      string `json:"library,omitempty"` // library of a receiver on IBM i
@@ -288,6 +299,8 @@ type Segment struct {
 	Bytes        int64  `json:"bytes"`             // size; 0 if unknown or not on the system
 	State        string `json:"state"`             // one of the states above
 	Opened       string `json:"opened,omitempty"`  // time of its first entry, by the target's clock
+
+	Afterwards Removal `json:"afterwards,omitempty"` // one of the marks above; absent if the segment has none
 }
 
 // Object is an item in the plan other than a log segment.
@@ -389,6 +402,8 @@ type Totals struct {
 	// archived although no store can take them, and all newer ones.
 	Waiting      int   `json:"waiting,omitempty"`
 	BytesWaiting int64 `json:"bytes_waiting,omitempty"` // part of BytesFreed that belongs to the Waiting segments
+
+	Afterwards MarkedTotals `json:"afterwards,omitzero"` // absent if no segment has a mark; the other totals count these segments by their verdicts
 }
 
 // Add adds other to t.
@@ -404,6 +419,7 @@ func (t *Totals) Add(other Totals) {
 	t.BytesKept += other.BytesKept
 	t.Waiting += other.Waiting
 	t.BytesWaiting += other.BytesWaiting
+	t.Afterwards.Add(other.Afterwards)
 }
 
 // Checker is equal for tasks that check the same things, so that a run of one can end the findings

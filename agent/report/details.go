@@ -137,7 +137,9 @@ func scenarioCell(s record.Scenario) cell {
 // recovery.
 func effectTable(g planGroup) table {
 	t := table{Header: []string{"after the plan"}}
-	for _, name := range slices.Concat([]string{"eligible for deletion", "waiting for a store", "to archive", "deferred", "kept", "space still in use"}, scenarioNames) {
+	const waitingRow, markedRow = 1, 2
+	names := []string{"eligible for deletion", "waiting for a store", "may be removed afterwards", "to archive", "deferred", "kept", "space still in use"}
+	for _, name := range slices.Concat(names, scenarioNames) {
 		t.Rows = append(t.Rows, row(name))
 	}
 	for _, plan := range g.Plans {
@@ -146,7 +148,7 @@ func effectTable(g planGroup) table {
 		n := plan.Totals
 		guarantee := plan.Recovery.Guarantee
 		column := row(fmt.Sprintf("%d, freeing %s", n.Delete-n.Waiting, humanize.Bytes(n.BytesFreed-n.BytesWaiting)), strconv.Itoa(n.Waiting),
-			strconv.Itoa(n.Archive), strconv.Itoa(n.Defer), strconv.Itoa(n.Keep), humanize.Bytes(n.BytesKept+n.BytesWaiting))
+			describeMarked(n.Afterwards), upTo(n.Archive, n.Afterwards.Archive, strconv.Itoa), strconv.Itoa(n.Defer), strconv.Itoa(n.Keep), describeSpaceInUse(n))
 		for i, guaranteed := range []string{guarantee.Restart, guarantee.MediaRecovery, guarantee.StartupDamage} {
 			s := scenarios(plan.Recovery.Readiness)[i]
 			c := scenarioCell(s)
@@ -162,10 +164,28 @@ func effectTable(g planGroup) table {
 			t.Rows[i] = append(t.Rows[i], c)
 		}
 	}
+	if !slices.ContainsFunc(g.Plans, func(p record.Target) bool { return p.Totals.Afterwards.Removed() > 0 }) {
+		t.Rows = slices.Delete(t.Rows, markedRow, markedRow+1)
+	}
 	if !slices.ContainsFunc(g.Plans, func(p record.Target) bool { return p.Totals.Waiting > 0 }) {
-		t.Rows = slices.Delete(t.Rows, 1, 2)
+		t.Rows = slices.Delete(t.Rows, waitingRow, waitingRow+1)
 	}
 	return t
+}
+
+func describeMarked(marked record.MarkedTotals) string {
+	if marked.Removed() == 0 {
+		return "0"
+	}
+	return fmt.Sprintf("up to %d of those kept or deferred, freeing up to %s", marked.Removed(), humanize.Bytes(marked.BytesFreed))
+}
+
+func describeSpaceInUse(n record.Totals) string {
+	text := humanize.Bytes(n.BytesKept + n.BytesWaiting)
+	if n.Afterwards.BytesFreed > 0 {
+		text += " before those removals"
+	}
+	return text
 }
 
 // objectTable lists the plugin's verdict on each object that it inspected.
@@ -267,7 +287,7 @@ func addRunInfo(d *document, run record.Run) {
 		due += ", late: catching up on a missed run"
 	}
 	info := pairs("run", cmp.Or(run.ID, "(not recorded)"), "mode", run.Mode, "outcome", run.Outcome, "started", run.Started, "finished", run.Finished,
-		"host", run.Host, "user", run.User, "due", due, "triggered", run.Trigger, "saved plan", run.Plan)
+		"host", run.Host, "user", run.User, "due", due, "triggered", run.Trigger, "saved plan", run.Plan, "saved plan expires", run.PlanExpires)
 	for _, p := range run.Plugins {
 		label := "plugin " + p.Name
 		text := joinTexts(", SHA-256 ", p.Version, p.SHA256)

@@ -80,6 +80,7 @@ type htmlPage struct {
 	DryRun               bool
 	Title, Mode, Outcome string
 	Banner               cell
+	Announcements        []string
 	Links                []Link
 	Figures              []keyFigure
 	Fleet                []fleetRow
@@ -178,7 +179,7 @@ func newHTMLPage(o overview, options Options) htmlPage {
 	p := htmlPage{
 		Run: o.Run, DryRun: o.DryRun, Title: humanize.Count(len(o.targets), "target"), Mode: mode, Outcome: capitalize(result.Text),
 		Banner: banner(o.Record), Links: options.Links, Problems: o.summaryProblems(), Anchors: map[string]string{},
-		SimulatedTime: o.SimulatedTime(),
+		Announcements: o.announcements(), SimulatedTime: o.SimulatedTime(),
 	}
 	if len(o.targets) == 1 {
 		p.Title = o.targets[0].name
@@ -210,26 +211,27 @@ func (r result) platformName() string {
 }
 
 func newFleetRow(r result) fleetRow {
-	number := func(n int64, format func(int64) string) sortableCell {
-		if n == 0 {
-			return sortableCell{styled(toneDim, format(n)), n}
+	number := func(exact, bound int64, format func(int64) string) sortableCell {
+		if exact+bound == 0 {
+			return sortableCell{styled(toneDim, format(0)), 0}
 		}
-		return sortableCell{plain(format(n)), n}
+		return sortableCell{plain(upTo(exact, bound, format)), exact + bound}
 	}
 	c := r.changes
-	row := fleetRow{
+	deleted := sortableCell{plain(c.formatDeleted(humanize.Comma)), int64(c.deleted + c.marked.Removed())}
+	if deleted.Key == 0 {
+		deleted.Tone = toneDim
+	}
+	return fleetRow{
 		Name: r.name, Policy: cmp.Or(r.policy, strings.Join(policyNames(r.plans), ", ")), Platform: r.platformName(), Problem: r.mainProblem(),
 		State:       sortableCell{r.stateCell(), int64(monitor.OK.Compare(r.health.State))},
 		Recoverable: sortableCell{recoverabilityCell(r.recoverable), int64(r.recoverable)},
 		Numbers: []sortableCell{
-			number(int64(c.deleted), humanize.Comma), number(int64(c.archived), humanize.Comma), number(int64(c.files), humanize.Comma),
-			number(c.freed+c.fileBytes, humanize.Bytes), number(int64(c.other+c.documents), humanize.Comma),
+			deleted, number(int64(c.archived), int64(c.marked.Archive), humanize.Comma),
+			number(int64(c.files), 0, humanize.Comma), number(c.freed+c.fileBytes, c.marked.BytesFreed, humanize.Bytes),
+			number(int64(c.other+c.documents), 0, humanize.Comma),
 		},
 	}
-	if c.waiting > 0 {
-		row.Numbers[0].Text += " of " + humanize.Comma(c.deleted+c.waiting)
-	}
-	return row
 }
 
 // keyFigures returns the figures of a plan or apply with at least one target.
@@ -259,14 +261,17 @@ func (o overview) keyFigures() []keyFigure {
 	total := o.total()
 	noun := humanize.Plural(commonNoun(o.Targets))
 	deletedNote := noun
+	if n := total.marked.RemoveByMQ; n > 0 {
+		deletedNote += " (" + humanize.Comma(n) + " by MQ)"
+	}
 	if total.files > 0 {
 		deletedNote += ", and " + humanize.Count(total.files, "other file")
 	}
 	return []keyFigure{
 		state, recovery,
-		{Label: labels[0], Value: humanize.Comma(total.deleted), Note: deletedNote},
-		{Label: labels[1], Value: humanize.Comma(total.archived), Note: noun},
-		{Label: labels[2], Value: humanize.Bytes(total.freed + total.fileBytes), Note: "on the targets"},
+		{Label: labels[0], Value: upTo(total.deleted, total.marked.Removed(), humanize.Comma), Note: deletedNote},
+		{Label: labels[1], Value: upTo(total.archived, total.marked.Archive, humanize.Comma), Note: noun},
+		{Label: labels[2], Value: upTo(total.freed+total.fileBytes, total.marked.BytesFreed, humanize.Bytes), Note: "on the targets"},
 	}
 }
 

@@ -56,11 +56,12 @@ func addNextCommands(d *document, o overview, options Options) {
 	}
 	canApply := slices.ContainsFunc(o.targets, func(t target) bool {
 		return slices.ContainsFunc(t.rows, func(r result) bool {
-			return r.changes.deleted+r.changes.archived+r.changes.other+r.changes.files+r.changes.documents > 0 &&
+			c := r.changes
+			return (c.deleted+c.archived+c.other+c.files+c.documents > 0 || slices.ContainsFunc(r.plans, record.Target.GoesOn)) &&
 				!slices.ContainsFunc(r.plans, record.Target.IsBlocked) && !slices.ContainsFunc(r.health.Findings, preventsApply)
 		})
 	})
-	needsFirstRun := slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.NeedsFirstRun && len(t.Actions) > 0 })
+	needsFirstRun := slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.NeedsFirstRun && t.HasWork() })
 	switch {
 	case inv.Command == "history":
 	case isFirstRun(rec) && inv.SavedPlan == "" && !isCritical(worst.result):
@@ -93,7 +94,7 @@ func addNextCommands(d *document, o overview, options Options) {
 func isInModeApply(t record.Target) bool { return t.Mode == "apply" }
 
 // wouldApply reports whether an apply would perform actions of the task.
-func wouldApply(t record.Target) bool { return len(t.Actions) > 0 && !t.IsInModePlan() }
+func wouldApply(t record.Target) bool { return t.HasWork() && !t.IsInModePlan() }
 
 // showAgain returns the arguments that show the report of the given targets again.
 func (inv Invocation) showAgain(rec record.Record, targets []string) []string {

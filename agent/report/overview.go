@@ -221,6 +221,10 @@ type changes struct {
 	documents         int
 	released          int // extents that MQ was told are archived
 	fileBytes         int64
+
+	// These are what an apply may do after the actions of a dry run.
+	marked      record.MarkedTotals
+	laterImages int // the tasks that may record media images
 }
 
 func (c *changes) add(other changes) {
@@ -235,6 +239,8 @@ func (c *changes) add(other changes) {
 	c.files += other.files
 	c.documents += other.documents
 	c.fileBytes += other.fileBytes
+	c.marked.Add(other.marked)
+	c.laterImages += other.laterImages
 }
 
 // countChanges counts a plan's changes. In a dry run, segments that wait for a store are
@@ -270,6 +276,10 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 		c.archived = t.Archive
 		c.freed = t.BytesFreed - t.BytesWaiting
 		c.waiting = t.Waiting
+		c.marked = t.Afterwards
+		if plan.Afterwards.MediaImages {
+			c.laterImages = 1
+		}
 		if lacksStore(plan) {
 			c.archived = 0
 		}

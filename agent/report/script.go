@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -66,6 +67,9 @@ func renderScript(rec record.Record, banner string) string {
 	wr.writeComment("mqhk: planned commands, for an operator to review and submit.")
 	if len(rec.Targets) == 0 {
 		wr.writeComment("No targets: no policy task matched a target, so there is nothing to submit.")
+	}
+	for _, text := range newOverview(rec, Invocation{}).announcements() {
+		wr.writeComment(text)
 	}
 	if len(omitted) > 0 {
 		wr.writeComment(fmt.Sprintf("NOT INCLUDED: %s. There is no script for Multiplatforms; %s.", strings.Join(omitted, ", "), insteadOfScript))
@@ -157,6 +161,7 @@ func (wr *scriptWriter) writePlan(plan record.Target, planBlockedReason string) 
 	for _, query := range plan.Unanswered {
 		wr.writeComment("MISSING DATA: " + query)
 	}
+	wr.writeMarks(plan)
 	if isZOS {
 		wr.writeManualRecovery(plan)
 	}
@@ -173,6 +178,19 @@ func (wr *scriptWriter) writePlan(plan record.Target, planBlockedReason string) 
 	}
 	wr.writeCLInstructions(plan)
 	wr.writeActions(plan, planBlockedReason)
+}
+
+// writeMarks names the segments that an apply may remove after the commands of the script.
+func (wr *scriptWriter) writeMarks(plan record.Target) {
+	marked := slices.DeleteFunc(slices.Clone(plan.Segments), func(s record.Segment) bool { return s.Afterwards == "" })
+	if len(marked) == 0 {
+		return
+	}
+	wr.writeComment(fmt.Sprintf("Afterwards, an apply may remove up to %s, which are NOT in this script. "+
+		"To get their commands, make a new plan when you have submitted this one.", mq.Platform(plan.Platform).CountSegments(len(marked))))
+	for _, alike := range repeat.Group(marked, func(s record.Segment) [2]string { return [2]string{s.QueueManager, string(s.Afterwards)} }) {
+		wr.writeComment(removalTexts[alike[0].Afterwards] + ": " + segmentRange(alike).name())
+	}
 }
 
 // withFileCommands returns the actions with a CL statement for each file to delete. The record

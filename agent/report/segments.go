@@ -18,7 +18,7 @@ import (
 )
 
 // segmentRange is one or more segments of a queue manager, oldest first, that have the
-// same verdict for the same reason.
+// same verdict for the same reason, and the same mark.
 type segmentRange []record.Segment
 
 // contiguousRanges cuts segments into the fewest ranges, preserving their order.
@@ -35,8 +35,8 @@ func shortRanges(platform string, segments []record.Segment) [][]record.Segment 
 	return contiguousRanges(segments)
 }
 
-func rangeKey(s record.Segment) [5]string {
-	return [5]string{s.QueueManager, s.Library, s.Verdict, s.Reason, s.Explanation}
+func rangeKey(s record.Segment) [6]string {
+	return [6]string{s.QueueManager, s.Library, s.Verdict, s.Reason, s.Explanation, string(s.Afterwards)}
 }
 
 func (r segmentRange) name() string { return formatRange(r[0].Name, r[len(r)-1].Name) }
@@ -194,15 +194,26 @@ func segmentSummary(plan record.Target, isDryRun bool) table {
 	}
 	ranges := shortRanges(plan.Platform, segments)
 	if len(ranges) > maxSummaryRows {
-		rank := map[string]int{recovery.Lost.String(): -1, resultUnknown: -1, recovery.Keep.String(): 1}
-		slices.SortStableFunc(ranges, func(a, b []record.Segment) int { return rank[a[0].Verdict] - rank[b[0].Verdict] })
+		slices.SortStableFunc(ranges, func(a, b []record.Segment) int { return rank(a[0]) - rank(b[0]) })
 	}
 	t := table{Header: []string{humanize.Plural(segmentNoun(plan.Platform)), "count", "size", heading, "reason"}, Numeric: numeric(1, 2)}
 	for _, alike := range ranges {
 		r := segmentRange(alike)
 		t.Rows = append(t.Rows, append(row(r.shortName(), r.count(), r.size()), verdictCell(r[0].Verdict), plain(cmp.Or(r[0].Explanation, r[0].Reason))))
 	}
+	addRemovalColumn(&t, ranges)
 	return t
+}
+
+// rank orders the rows of a table that is cut short.
+func rank(s record.Segment) int {
+	switch {
+	case s.Verdict == recovery.Lost.String() || s.Verdict == resultUnknown:
+		return -1
+	case s.Verdict == recovery.Keep.String() && s.Afterwards == "":
+		return 1
+	}
+	return 0
 }
 
 // addSegments adds the table of all ranges, with full names and reasons.
@@ -211,11 +222,13 @@ func addSegments(d *document, plan record.Target, isDryRun bool) {
 	noun := segmentNoun(plan.Platform)
 	for _, log := range repeat.Split(segments, func(a, b record.Segment) bool { return a.QueueManager == b.QueueManager && a.Library == b.Library }) {
 		t := table{Header: []string{noun, "count", "size", "state", heading, "reason"}, Numeric: numeric(1, 2)}
-		for _, alike := range contiguousRanges(log) {
+		ranges := contiguousRanges(log)
+		for _, alike := range ranges {
 			r := segmentRange(alike)
 			states := repeat.Distinct(alike, func(s record.Segment) string { return s.State })
 			t.Rows = append(t.Rows, append(row(r.name(), r.count(), r.size(), strings.Join(states, ", ")), verdictCell(r[0].Verdict), plain(joinTexts(": ", r[0].Reason, r[0].Explanation))))
 		}
+		addRemovalColumn(&t, ranges)
 		title := joinTexts(" in library ", capitalize(humanize.Plural(noun))+" of "+log[0].QueueManager, log[0].Library)
 		d.addTableSection(title+", oldest first", t)
 	}
@@ -238,9 +251,12 @@ func verdictComparison(g planGroup) table {
 		t.flexible = append(t.flexible, i+2)
 		for _, s := range plan.Segments {
 			c := verdictCell(s.Verdict)
-			if isBlocked(plan, s) {
+			switch {
+			case s.Afterwards != "":
+				c = styled(toneWarning, c.Text+", then "+removalTexts[s.Afterwards])
+			case isBlocked(plan, s):
 				c.Text += " (blocked)"
-			} else if s.Verdict == recovery.Keep.String() || s.Verdict == recovery.Defer.String() {
+			case s.Verdict == recovery.Keep.String() || s.Verdict == recovery.Defer.String():
 				c.Text += " (" + strings.TrimPrefix(s.Reason, "needed-") + ")"
 			}
 			if verdicts[id(s)] == nil {

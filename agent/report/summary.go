@@ -29,6 +29,7 @@ func buildDocument(o overview, options Options) (d document) {
 	if options.Verbose || isOperation(o.Run) {
 		addProblems(&d, groupProblems(o.targets...), o.Run.Skipped, true)
 		o.addUsableBackups(&d, o.targets...)
+		o.addAnnouncements(&d)
 		for _, t := range o.targets {
 			o.addDetails(&d, t)
 		}
@@ -38,6 +39,7 @@ func buildDocument(o overview, options Options) (d document) {
 	} else {
 		addProblems(&d, o.summaryProblems(), o.Run.Skipped, false)
 		o.addUsableBackups(&d, o.targets...)
+		o.addAnnouncements(&d)
 		if options.Invocation.Command == "history" && o.Run.User != "" {
 			d.addBreak()
 			d.addParagraph(plain(fmt.Sprintf("This run was started at %s by %s on %s.", o.Run.Started, o.Run.User, o.Run.Host)))
@@ -178,7 +180,9 @@ func (o overview) describeTotal() string {
 	}
 	switch {
 	case len(parts) > 0:
-		return prefix + humanize.List(parts)
+		return c.withAfterwards(prefix+humanize.List(parts), noun)
+	case c.laterImages > 0 || c.marked != record.MarkedTotals{}:
+		return c.withAfterwards("", noun)
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
 	case o.DryRun:
@@ -242,19 +246,28 @@ func (o overview) table() table {
 	}
 	for _, target := range o.targets {
 		for _, r := range target.rows {
-			deleted := strconv.Itoa(r.changes.deleted)
-			if r.changes.waiting > 0 {
-				deleted += " of " + strconv.Itoa(r.changes.deleted+r.changes.waiting)
-			}
-			cells := []cell{plain(r.label()), r.stateCell(), plain(deleted), plain(strconv.Itoa(r.changes.archived)),
-				plain(formatSize(r.changes.freed + r.changes.fileBytes)), recoverabilityCell(r.recoverable), plain(r.mainProblem())}
+			c := r.changes
+			cells := []cell{plain(r.label()), r.stateCell(), plain(c.formatDeleted(strconv.Itoa)), plain(upTo(c.archived, c.marked.Archive, strconv.Itoa)),
+				plain(upTo(c.freed+c.fileBytes, c.marked.BytesFreed, formatSize)), recoverabilityCell(r.recoverable), plain(r.mainProblem())}
 			if showFiles {
-				cells = slices.Insert(cells, filesColumn, plain(strconv.Itoa(r.changes.files)))
+				cells = slices.Insert(cells, filesColumn, plain(strconv.Itoa(c.files)))
 			}
 			t.Rows = append(t.Rows, cells[:len(t.Header)])
 		}
 	}
 	return t
+}
+
+// formatDeleted returns the cell of one target in the column of deletes.
+func (c changes) formatDeleted(format func(int) string) string {
+	text := upTo(c.deleted, c.marked.Removed(), format)
+	switch {
+	case c.waiting > 0:
+		return text + " of " + format(c.deleted+c.waiting)
+	case c.marked.RemoveByMQ > 0:
+		return text + " by MQ"
+	}
+	return text
 }
 
 // maxListed limits the messages per problem, and the names per list, in a summary.

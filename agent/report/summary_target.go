@@ -42,9 +42,7 @@ func (o overview) addTargetSummary(d *document) {
 	}
 	addShortTable(d, probeTable(objects))
 	addShortTable(d, objectSummary(slices.DeleteFunc(objects, isProbe)))
-	if !o.hasAlternatives {
-		addShortTable(d, commandSummary(o.Targets))
-	}
+	addShortTable(d, commandSummary(o.Targets, o.hasAlternatives))
 }
 
 // hasNoPlan reports whether a task failed before it had planned anything.
@@ -185,9 +183,12 @@ func describeObject(object record.Object) string {
 }
 
 // commandSummary lists the actions that do not handle a segment, such as backups and
-// media images.
-func commandSummary(plans []record.Target) table {
+// media images. In a comparison, each has its policy in place of its outcome.
+func commandSummary(plans []record.Target, isComparison bool) table {
 	t := table{Header: []string{"action", "outcome", "details"}}
+	if isComparison {
+		t.Header[1] = "policy"
+	}
 	for _, plan := range plans {
 		for _, a := range plan.Actions {
 			if isSegmentAction(a) {
@@ -197,7 +198,11 @@ func commandSummary(plans []record.Target) table {
 			if details == "" {
 				details = joinTexts(": ", a.Object, a.Reason, abbreviateList(fileNames(a)))
 			}
-			t.Rows = append(t.Rows, []cell{plain(string(a.Kind)), outcomeCell(a), plain(details)})
+			cells := []cell{plain(string(a.Kind)), outcomeCell(a), plain(details)}
+			if isComparison {
+				cells[1] = plain(plan.Policy)
+			}
+			t.Rows = append(t.Rows, cells)
 		}
 	}
 	return t

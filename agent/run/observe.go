@@ -180,3 +180,7 @@ func withSidecarError(ctx context.Context, j job, rec record.Target, err error) 
 }
 
 func isArchive(a sdk.Action) bool { return a.Kind == sdk.KindArchive }
+
+func isSegmentDelete(a sdk.Action) bool { return a.Kind == sdk.KindDelete }
+
+func isCommand(a sdk.Action) bool { return a.Kind == sdk.KindCommand }

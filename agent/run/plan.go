@@ -27,6 +27,7 @@ type proposal struct {
 	observed   string                   // when the target was observed; empty if unknown
 	responses  map[mq.Query]mq.Response // the content of the plan's documents
 	qmid       string                   // under which they are saved
+	canArchive bool                     // see [sdk.Storage]
 
 	inventories      []recovery.Inventory // as observed, even if the guard must not use them
 	isWindows        bool
@@ -48,6 +49,9 @@ func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p pro
 		p, err = r.observeLog(ctx, j, p, cache, shared)
 		if err != nil {
 			return err
+		}
+		if j.saved != nil && !j.repeatsSavedActions() {
+			p = limitToMarks(j, p)
 		}
 		problems, err := r.ledgerFindings(ctx, j, p.Plan)
 		p.Doubts = append(p.Doubts, problems...)
@@ -76,12 +80,12 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 			return proposal{}, err
 		}
 	}
-	j.request.Storage = r.describeStorage(ctx, j)
+	j.request.Storage = r.describeStorage(ctx, j, r.watchForPlan(ctx, j, cache))
 	j.request.Storage.WaitsForUnits = r.isApply() && j.hasLogDisk()
 	j.request.Target.SeenRunning = r.SeenRunning(ctx, j.target)
 
 	var p proposal
-	if j.saved != nil {
+	if j.saved != nil && j.request.Round == 1 {
 		p, err = r.planFromSaved(ctx, j, files, cache)
 	} else {
 		p, err = r.planWithPlugin(ctx, j, files, cache)
@@ -89,6 +93,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 	if err != nil {
 		return proposal{}, err
 	}
+	p.canArchive = j.request.Storage.CanArchive
 	p.Directories = files.inodes
 	p.Doubts = files.refused
 	p.Plan.Findings = append(p.Plan.Findings, files.findings...)

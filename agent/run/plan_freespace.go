@@ -49,7 +49,7 @@ func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Ta
 	case j.traits().Migrates:
 		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
-		canArchive := a.describeStorage(ctx, j).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
+		canArchive := a.describeStorage(ctx, j, j.lastWatch(ctx, a.Ledger)).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
 		options = recovery.PlanReclaim(planned.snapshot.Inventories, j.ruleWithWindows(), a.BytesToFree, reclaimOptions(planned, canArchive))
 	}
 	rec.Reclaim = &record.Reclaim{Bytes: a.BytesToFree, Blocked: options.Blocked, Met: options.Met}

@@ -14,7 +14,11 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -22,9 +26,13 @@ import (
 // ErrNothingToSave means that a plan has no action that may be performed.
 var ErrNothingToSave = errors.New("the plan has no actions to perform")
 
+// ErrAlternatives means that several policies would do the same work on a target. An apply of a saved
+// plan would run them all, so that the policy that keeps least would decide.
+var ErrAlternatives = errors.New("a comparison of policies cannot be saved")
+
 // PlanToSave is like [Plan], and also returns the plan in a form that can be saved and
-// applied later. Tasks that are blocked or have no actions are omitted; if none remain,
-// the error is [ErrNothingToSave].
+// applied later. Tasks that are blocked or have nothing to do are omitted; if none remain,
+// the error is [ErrNothingToSave]. It may also wrap [ErrAlternatives].
 func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan, error) {
 	r := newRunner(opts).dryRunner()
 	r.isSaving = true
@@ -33,10 +41,13 @@ func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan
 	if err != nil {
 		return rec, planfile.Plan{}, err
 	}
+	if err := checkNoAlternatives(rec); err != nil {
+		return rec, planfile.Plan{}, err
+	}
 	var tasks []planfile.Task
 	for _, res := range results {
-		if res.saved != nil {
-			tasks = append(tasks, *res.saved)
+		if res.saved != nil && res.record.HasWork() {
+			tasks = append(tasks, withMarks(*res.saved, res))
 		}
 	}
 	if len(tasks) == 0 {
@@ -47,18 +58,40 @@ func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan
 	return rec, saved, err
 }
 
-// savedTask returns a job's part of a saved plan, or nil if it has nothing to perform.
+func checkNoAlternatives(rec record.Record) error {
+	work := func(t record.Target) [3]string { return [3]string{t.Platform, t.Name, t.Checker()} }
+	for _, plans := range repeat.Group(rec.Targets, work) {
+		names := repeat.Distinct(plans, func(t record.Target) string { return t.Policy })
+		if len(names) > 1 {
+			return fmt.Errorf("%w: the policies %s each have a task of plugin %s for %s; choose one with --policy",
+				ErrAlternatives, humanize.List(names), plans[0].Plugin, plans[0].Name)
+		}
+	}
+	return nil
+}
+
+// savedTask returns a job's part of a saved plan without its marks, or nil if the plan is blocked.
 func savedTask(j job, plugin record.Plugin, checked guard.Result, rec record.Target) *planfile.Task {
-	if checked.IsBlocked() || len(checked.Plan.Actions) == 0 {
+	if checked.IsBlocked() {
 		return nil
 	}
 	task := &planfile.Task{
 		Target: rec.Name, Platform: j.target.Platform, Policy: rec.Policy, PolicyDigest: rec.PolicyDigest, Task: rec.Task,
-		Plugin: plugin, ScriptSHA256: rec.ScriptSHA256,
-		Totals: rec.Totals, Findings: slices.Clone(rec.Findings), Actions: sdk.Expand(checked.Plan.Actions),
+		Plugin: plugin, ScriptSHA256: rec.ScriptSHA256, Actions: sdk.Expand(checked.Plan.Actions),
 	}
 	for _, manager := range checked.Plan.Decision.Managers {
 		task.Logs = append(task.Logs, planfile.NewLog(manager.Inventory))
+	}
+	return task
+}
+
+// withMarks completes a saved task with what is known when all jobs are planned.
+func withMarks(task planfile.Task, res result) planfile.Task {
+	task.Totals = res.record.Totals
+	task.Findings = res.record.Findings
+	task.Afterwards = res.record.Afterwards
+	for _, m := range res.preview.Marks {
+		task.Marks = append(task.Marks, planfile.NewMark(m.Segment, m.Removal))
 	}
 	return task
 }
@@ -95,7 +128,6 @@ func (r *runner) registerSavedPlan(ctx context.Context, rec *record.Record, jobs
 		}
 		return fmt.Errorf("the plan was not applied: %s on %s: %s", s.Task, s.Target, s.Reason)
 	}
-	rec.Run.Plan = r.SavedPlan.ID
 	text, err := r.SavedPlan.Text()
 	if err != nil {
 		return err
@@ -127,7 +159,8 @@ func (r *runner) consumeSavedPlan(ctx context.Context) error {
 }
 
 // planFromSaved returns a new plan of the plugin with the saved actions in place of its own, if
-// they are still valid. The findings are thus those of the present, as in any other run.
+// they are still valid. The findings are thus those of the present, as in any other run. If the saved
+// task has only marks, the plugin's actions stay; see limitToMarks.
 func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cache *querycache.Cache) (proposal, error) {
 	plugin, err := r.plugin(j)
 	if err != nil {
@@ -154,12 +187,16 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	}
 
 	p, err := r.planWithPlugin(ctx, j, files, cache)
-	if err != nil {
-		return proposal{}, err
+	if err != nil || !j.repeatsSavedActions() {
+		return p, err
 	}
 	fresh := p.Plan.Actions
 	p.IsSaved = true
+	p.Plan.Replan = j.saved.GoesOn()
 	p.Plan.Actions = slices.Clone(j.saved.Actions)
+	if imagesAwaitDeletes(p.Plan) && j.announcesImages() && slices.ContainsFunc(p.Plan.Actions, isSegmentDelete) {
+		p.Plan.Actions = slices.DeleteFunc(p.Plan.Actions, isCommand) // the disk has filled, so the next round records them
+	}
 	p.Plan.Decision = recovery.Decision{}
 	if task.NeedsSnapshot(p.Plan.Actions...) && !j.task.IsCustom() { // a custom task has no strategy to decide by
 		p.Plan.Decision = snap.Decide(j.retention())
@@ -173,6 +210,110 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 	return p, nil
 }
 
+// repeatsSavedActions reports whether the job's next plan has the actions of a saved plan.
+func (j job) repeatsSavedActions() bool {
+	return j.saved != nil && j.request.Round == 1 && len(j.saved.Actions) > 0
+}
+
+// endsWithSavedActions reports whether the job has a saved plan that announces nothing for afterwards.
+func (j job) endsWithSavedActions() bool { return j.saved != nil && !j.saved.GoesOn() }
+
+// limitToMarks returns a new plan of the plugin with only the actions that the saved plan has announced
+// for afterwards: the media images, and the removal of the marked segments. An unmarked segment is
+// copied only if the images could let the queue manager remove it.
+func limitToMarks(j job, p proposal) proposal {
+	isMarked := j.saved.Marked()
+	actions := sdk.Expand(p.Plan.Actions)
+	obstacle := imagesNeedNewerLog(j, p.Plan)
+	isDropped := map[string]bool{}
+	wasDropped := func(id string) bool { return isDropped[id] }
+	p.Plan.Actions = nil
+	for _, a := range actions {
+		var isAnnounced bool
+		switch s, _ := p.Snapshot.Segment(a.Segment); a.Kind {
+		case sdk.KindDelete, sdk.KindMarkArchived:
+			isAnnounced = isMarked(s)
+		case sdk.KindArchive:
+			isAnnounced = isMarked(s) || mayBeRemovedByMQ(p.Snapshot, s)
+		case sdk.KindCommand: // the images fit without the deletes before them, which only prove the store
+			isAnnounced = j.announcesImages() && obstacle == ""
+			a.DependsOn = slices.DeleteFunc(slices.Clone(a.DependsOn), wasDropped)
+		}
+		if !isAnnounced || slices.ContainsFunc(a.DependsOn, wasDropped) {
+			isDropped[a.ID] = true
+			continue
+		}
+		p.Plan.Actions = append(p.Plan.Actions, a)
+	}
+	if len(p.Plan.Actions) == 0 && imagesAwaitDeletes(p.Plan) {
+		obstacle = "they fit only after deletes that the saved plan does not include"
+	}
+	if obstacle != "" && j.announcesImages() {
+		f := finding.ForTarget(j.target.Name, finding.ImagesNotRecorded, "media images skipped: %s", obstacle)
+		p.Plan.Findings = append(p.Plan.Findings, f.WithRemedy("Make a new plan, and apply it."))
+	}
+	p.IsSaved = true
+	return p
+}
+
+// announcesImages reports whether the later rounds of a saved plan may record media images. The
+// commands of another plugin could be anything that its task allows.
+func (j job) announcesImages() bool { return j.isBuiltin && j.saved.Afterwards.MediaImages }
+
+func imagesAwaitDeletes(plan sdk.Plan) bool {
+	return plan.Space != nil && plan.Space.Decision.Images.Verdict == space.Later
+}
+
+// mayBeRemovedByMQ reports whether the queue manager removes a segment as soon as it no longer needs it.
+func mayBeRemovedByMQ(snap snapshot.Snapshot, s recovery.Segment) bool {
+	return slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool {
+		return inv.Remover == recovery.ByManager || inv.Remover == recovery.ByManagerOnceArchived && s.State == recovery.Saved
+	})
+}
+
+// deferNewerLog returns a checked plan whose verdicts defer the eligible segments that this round of a
+// saved plan leaves. A finding counts those that no later round removes either. Other plans stay as they are.
+func deferNewerLog(j job, checked guard.Result) guard.Result {
+	if j.saved == nil {
+		return checked
+	}
+	isMarked := j.saved.Marked()
+	isListed := map[recovery.SegmentID]bool{}
+	for _, a := range j.saved.Actions {
+		isListed[a.Segment] = true
+	}
+	var count int
+	var bytes int64
+	managers := slices.Clone(checked.Plan.Decision.Managers)
+	for m, manager := range managers {
+		verdicts := slices.Clone(manager.Verdicts)
+		for i, s := range manager.Inventory.Segments {
+			isEligible := verdicts[i].Kind.Deletes() || manager.ShouldNotify(i) && j.task.Store != ""
+			switch {
+			case !isEligible || isListed[s.ID]:
+			case isMarked(s) && j.repeatsSavedActions():
+				verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: reasonSavedPlan, Explanation: "it follows the actions of the saved plan"}
+			case !isMarked(s):
+				verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: reasonSavedPlan, Explanation: "it is not in the saved plan"}
+				count++
+				bytes += s.Bytes
+			}
+		}
+		managers[m] = manager.WithVerdicts(verdicts)
+	}
+	checked.Plan.Decision.Managers = managers
+	if count == 0 {
+		return checked
+	}
+	f := finding.ForTarget(j.target.Name, finding.DeletionSkipped, "keeping %s (%s) that the saved plan does not include",
+		j.target.Platform.CountSegments(count), humanize.Bytes(bytes))
+	checked.Deferred = append(checked.Deferred, f.WithRemedy("To remove them, make a new plan and apply it."))
+	return checked
+}
+
+// reasonSavedPlan is the reason of a verdict that follows from a saved plan.
+const reasonSavedPlan = "saved-plan"
+
 // compareWithFreshPlan replaces the Items and LogWrite of each saved command with those from a fresh
 // plan. Items describes the target's state before the command, and the plugin confirms
 // the command by comparing the later state with it. Take a command that backs up a
@@ -183,6 +324,9 @@ func (r *runner) planFromSaved(ctx context.Context, j job, files fileScope, cach
 func compareWithFreshPlan(j job, files fileScope, saved *sdk.Plan, fresh []sdk.Action) error {
 	if why := noLongerFits(*saved); why != "" {
 		return j.saved.Reject(planfile.CommandOutdated, "%s; make a new plan", why)
+	}
+	if why := imagesNeedNewerLog(j, *saved); why != "" && slices.ContainsFunc(saved.Actions, isCommand) {
+		return j.saved.Reject(planfile.CommandOutdated, "the media images cannot be recorded as planned: %s; make a new plan", why)
 	}
 	for i, a := range saved.Actions {
 		isSameDocument := func(f sdk.Action) bool { return f.Kind == a.Kind && f.Object == a.Object }
@@ -217,9 +361,9 @@ func alignVerdictsWithActions(plan sdk.Plan) {
 		for i, v := range m.Verdicts {
 			switch kind := kinds[m.Inventory.Segments[i].ID]; {
 			case kind == sdk.KindArchive:
-				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: "saved-plan", Explanation: "the saved plan migrates it"}
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Archive, Reason: reasonSavedPlan, Explanation: "the saved plan migrates it"}
 			case kind != sdk.KindDelete && v.Kind.Deletes():
-				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: "saved-plan", Explanation: "it is not in the saved plan"}
+				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: reasonSavedPlan, Explanation: "it is not in the saved plan"}
 			}
 		}
 	}

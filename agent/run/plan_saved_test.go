@@ -126,28 +126,30 @@ func (rebuiltPlugin) SHA256() string { return "ff" }
 // runs. The plan can still be applied later.
 func TestSavedPlanNeedsAllLeases(t *testing.T) {
 	fixture := newDeletableFixture(t)
-	twoPolicyOptions := func(mode connect.Mode) Options {
+	twoTaskOptions := func(mode connect.Mode) Options {
 		opts := fixture.options(mode, "unsaved")
-		opts.Policies = append(opts.Policies, fixture.options(mode, "aggressive").Policies...)
+		second := opts.Policies[0].Tasks[0]
+		second.Name = "second"
+		opts.Policies[0].Tasks = append(opts.Policies[0].Tasks, second)
 		return opts
 	}
-	_, saved, err := PlanToSave(t.Context(), twoPolicyOptions(connect.Plan))
+	_, saved, err := PlanToSave(t.Context(), twoTaskOptions(connect.Plan))
 	if err != nil || len(saved.Tasks) != 2 {
 		t.Fatalf("%d tasks: %v", len(saved.Tasks), err)
 	}
-	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "aggressive/receivers", Holder: "another", TTL: time.Hour})
+	lease, err := fixture.ledger.Claim(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: "unsaved/second", Holder: "another", TTL: time.Hour})
 	fixture.must(err)
 	before := fixture.receivers()
-	opts := twoPolicyOptions(connect.Apply)
+	opts := twoTaskOptions(connect.Apply)
 	opts.SavedPlan = &saved
-	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "the plan was not applied: aggressive/receivers") {
+	if _, err := Run(t.Context(), opts); err == nil || !strings.Contains(err.Error(), "the plan was not applied: unsaved/second") {
 		t.Errorf("error %v, want one that names the locked task", err)
 	}
 	if consumed, err := fixture.ledger.PlanConsumed(t.Context(), saved.ID); err != nil || consumed || !slices.Equal(fixture.receivers(), before) {
 		t.Errorf("plan consumed: %v, receivers %v, before %v, error %v", consumed, fixture.receivers(), before, err)
 	}
 	fixture.must(lease.Release(t.Context(), "done"))
-	opts = twoPolicyOptions(connect.Apply)
+	opts = twoTaskOptions(connect.Apply)
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	if err != nil || len(fixture.receivers()) == len(before) || len(rec.Run.Skipped) > 0 {
@@ -156,12 +158,12 @@ func TestSavedPlanNeedsAllLeases(t *testing.T) {
 }
 
 // A plugin can ask to plan again after its actions have run, which starts another round.
-// For a saved plan this request is ignored, because the new actions would not have been
-// approved.
+// For a saved plan without marks this request is ignored, because the new actions would not
+// have been approved.
 func TestSavedPlanHasOneRound(t *testing.T) {
 	fixture := newDeletableFixture(t)
 	fixture.advanceHours(20)
-	plugin := newCommandPlugin(recordImages)
+	plugin := newCommandPlugin("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)")
 	plugin.replan = true
 	fixture.plugin = plugin
 	saved := fixture.savePlan("unsaved")

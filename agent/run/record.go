@@ -104,6 +104,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	rec.Script, _ = j.task.Script()
+	rec.Prunes = (!r.isApply() || j.saved != nil) && r.prunes(j)
 	rec.ScriptSHA256 = j.request.Program.SHA256
 	rec.DirectorySHA256 = j.request.Program.DirectorySHA256
 	if r.isRecorded {
@@ -133,6 +134,9 @@ func (r *runner) withPlan(ctx context.Context, res result, j job, p proposal, ch
 	}
 	if space := p.Plan.Space; space != nil && j.hasLogDisk() {
 		res.images = &space.Images
+	}
+	if !r.isApply() && !checked.IsBlocked() {
+		res.dryPlan = r.newDryPlan(j, p, checked)
 	}
 	if r.isSaving {
 		res.saved = savedTask(j, pluginRecord(j.task.Plugin, p.plugin), checked, rec)
@@ -295,11 +299,7 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 		if v.Reason == recovery.ReasonKeptWithLog && v.Kind == recovery.Keep {
 			continue
 		}
-		rec.Segments = append(rec.Segments, record.Segment{
-			Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
-			Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Explanation,
-			Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
-		})
+		rec.Segments = append(rec.Segments, segmentRecord(s, v))
 		countSegment(&rec.Totals, s, v)
 	}
 	oldest := map[recovery.RangeKind]*record.Point{}
@@ -317,6 +317,14 @@ func addManagerToRecord(rec *record.Target, manager recovery.ManagerDecision) {
 	}
 	if rec.Recovery.Media == nil {
 		rec.Recovery.Media = oldest[recovery.Media]
+	}
+}
+
+func segmentRecord(s recovery.Segment, v recovery.Verdict) record.Segment {
+	return record.Segment{
+		Name: s.ID.Name, Library: s.ID.Library, QueueManager: s.ID.QueueManager,
+		Verdict: v.Kind.String(), Reason: v.Reason, Explanation: v.Explanation,
+		Bytes: s.Bytes, State: s.State.String(), Opened: s.Opened,
 	}
 }
 

@@ -126,6 +126,9 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	defer stop()
 	defer r.stopPlugins()
 	rec := r.newRunRecord(opts.Gate.Mode())
+	if r.SavedPlan != nil {
+		rec.Run.Plan = r.SavedPlan.ID
+	}
 	jobs, err := r.prepareJobs(ctx)
 	if err != nil {
 		return rec, err

@@ -13,10 +13,12 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/space"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -35,11 +37,10 @@ func (j job) expectQueries(ctx context.Context) context.Context {
 }
 
 // describeStorage returns what a plugin needs to know for [space.Decide].
-func (o Options) describeStorage(ctx context.Context, j job) sdk.Storage {
+func (o Options) describeStorage(ctx context.Context, j job, watch record.Watch) sdk.Storage {
 	if !j.hasLogDisk() {
 		return sdk.Storage{}
 	}
-	watch := j.lastWatch(ctx, o.Ledger)
 	request := sdk.Storage{
 		Growth:       growthUntilNextRun(watch),
 		GrowthPerDay: watch.Growth.BytesPerDay,
@@ -106,6 +107,25 @@ func (j job) lastWatch(ctx context.Context, l *ledger.Ledger) record.Watch {
 	return watch
 }
 
+// watchForPlan returns the watch from which a job's plan takes the growth of the log disk. A manual apply
+// has just measured the disk (see watchBeforeApply), and may record images because of what that shows. A
+// manual dry run therefore adds the same measurement, without storing it.
+func (r *runner) watchForPlan(ctx context.Context, j job, cache *querycache.Cache) record.Watch {
+	if !j.hasLogDisk() {
+		return record.Watch{}
+	}
+	watch := j.lastWatch(ctx, r.Ledger)
+	if r.isApply() || r.Key != "" || watch.Growth.Start.IsZero() || j.target.IsTranscript {
+		return watch
+	}
+	measured, spaceErr := j.driver().(platform.SpaceReader).LogSpace(ctx, cache.View(), j.target)
+	now, timeErr := r.AgentTime(ctx, j.target)
+	if spaceErr == nil && timeErr == nil && measured.Size > 0 { // the plan reports a disk that cannot be measured
+		watch.Growth = watch.Growth.Add(now, measured, false)
+	}
+	return watch
+}
+
 // growthUntilNextRun expects runs under cron as often as they have come so far. An agent gets
 // a day, because its trigger runs the task when the disk requires it.
 func growthUntilNextRun(watch record.Watch) int64 {
@@ -140,15 +160,37 @@ func noLongerFits(saved sdk.Plan) string {
 	return ""
 }
 
+// imagesNeedNewerLog says why a saved plan must not record the media images of a new plan, or returns "".
+// Images may use the room that is reserved for applications if they free more than they write. The
+// plugin has counted all the log that they free, but a saved plan leaves the newer part of it.
+func imagesNeedNewerLog(j job, plan sdk.Plan) string {
+	if plan.Space == nil {
+		return ""
+	}
+	step := plan.Space.Decision.Images
+	images := space.Images{Estimate: space.Estimate{Bytes: step.Writes, IsMeasured: plan.Space.Images.Measured != nil}}
+	approved := j.saved.Totals.Afterwards.BytesFreed
+	if step.Verdict != space.Now || step.Frees <= approved || images.MakeRoom(approved) || plan.Space.Disk.FitsBesideReserve(step.Writes) {
+		return ""
+	}
+	return fmt.Sprintf("they would write up to %s of the %s free, and the saved plan then frees at most %s",
+		humanize.BytesUp(step.Writes), humanize.Bytes(plan.Space.Disk.Free), humanize.Bytes(approved))
+}
+
 // negligibleShare is the part of the free space that a step may write without a turn. The
 // margin of an estimate covers that much for each of the targets that run at the same time.
 const negligibleShare = 0.01
 
-// needsTurn reports whether a plan wants so much space that it depends on what other queue
-// managers do meanwhile.
+// needsTurn reports whether the job must wait for its turn before it performs a plan.
 func (t *lockedTask) needsTurn(checked guard.Result) bool {
+	return t.turn == nil && usesMuchSpace(checked)
+}
+
+// usesMuchSpace reports whether a plan wants so much space that it depends on what other queue
+// managers do meanwhile.
+func usesMuchSpace(checked guard.Result) bool {
 	plan := checked.Plan.Space
-	if t.turn != nil || checked.IsBlocked() || plan == nil || plan.Disk.Size == 0 {
+	if checked.IsBlocked() || plan == nil || plan.Disk.Size == 0 {
 		return false
 	}
 	free := plan.Disk.Free
@@ -187,7 +229,7 @@ func (t *lockedTask) takeTurn(ctx context.Context) error {
 
 // lackingRoom returns the bytes that the first step of a plan that does not fit would write, or 0.
 func lackingRoom(j job, checked guard.Result) int64 {
-	if checked.Plan.Space == nil || checked.IsBlocked() || j.saved != nil {
+	if checked.Plan.Space == nil || checked.IsBlocked() || j.endsWithSavedActions() {
 		return 0
 	}
 	steps := checked.Plan.Space.Decision

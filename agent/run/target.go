@@ -122,6 +122,7 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 			all[t.from+i] = res
 		}
 	})
+	r.recordPreviews(all)
 	return all
 }
 
@@ -181,6 +182,7 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 		err = r.envFor(jobs...).Observe(ctx, target, func(cache *querycache.Cache) error {
 			shared := &targetState{dryRun: cache}
 			r.planJobs(ctx, jobs, shared, results)
+			r.previewJobs(ctx, results, cache)
 			var disks disk.List
 			if r.RecordLogSpace && !r.isRecorded && slices.ContainsFunc(results, result.reportsDisks) { // a recorded run ends with a watch
 				disks = watcher{r.Options}.measureDisks(ctx, jobs[0], cache)

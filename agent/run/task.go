@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
+	"github.com/mqhk/mqhk/agent/run/internal/preview"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
@@ -61,7 +62,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		}
 
 		// Guard: a pure function decides what may be performed.
-		checked := guard.Check(j.guarded(), proposed.Proposal, shared.removed)
+		checked := deferNewerLog(j, guard.Check(j.guarded(), proposed.Proposal, shared.removed))
 		checked = checked.Block(firstRun...)
 		if apply != nil {
 			checked = checked.Block(r.configFindings(j)...)
@@ -92,7 +93,7 @@ func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res r
 		}
 		rounds = append(rounds, round)
 
-		if err != nil || !hasActedLast || j.saved != nil || apply.rounds == maxRounds {
+		if err != nil || !hasActedLast || j.endsWithSavedActions() || apply.rounds == maxRounds {
 			break
 		}
 		next, ok := r.nextRound(j, rounds, wantsMore, apply.performer.Copying())
@@ -135,6 +136,11 @@ type result struct {
 	copiesRead  bool              // a dry run has read all needed copies
 	released    *record.Released  // see releaseEarly
 	lockedUntil time.Time         // when the lease of another run on the target expires
+
+	// These fields are for the preview of a dry run.
+	dryPlan         *dryPlan
+	preview         preview.Preview
+	previewWithRoom *preview.Preview // if the job lacks room, and another target frees some
 }
 
 // runJob is runTask with the error as part of the record.

@@ -57,6 +57,8 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 		return result, classifyRunError(fmt.Errorf("no plan was written to %s: %w", request.SaveTo, err))
 	}
 	s.Log.Info("the plan was written", "file", request.SaveTo, "id", plan.ID)
+	result.Run.Plan = plan.ID
+	result.Run.PlanExpires = plan.Expires().Format(time.RFC3339)
 	return sess.withKnownLosses(ctx, result), nil
 }
 

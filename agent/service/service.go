@@ -158,7 +158,7 @@ func classifyRunError(err error) error {
 	switch configErr, isConfigErr := errors.AsType[*run.ConfigError](err); {
 	case isConfigErr:
 		return InvalidError(configErr.Diagnostics)
-	case errors.Is(err, run.ErrNoTarget), errors.Is(err, run.ErrNothingToApply):
+	case errors.Is(err, run.ErrNoTarget), errors.Is(err, run.ErrNothingToApply), errors.Is(err, run.ErrAlternatives):
 		return InvalidError(err)
 	case errors.As(err, new(*run.PluginError)):
 		return &Error{PluginFailed, err}

@@ -52,6 +52,9 @@ type Verdict struct {
 // these segments out, because they would double the length of a list and say nothing new.
 const ReasonKeptWithLog = "kept-with-log"
 
+// KeptWithLog is the verdict with that reason.
+var KeptWithLog = Verdict{Keep, ReasonKeptWithLog, "the BSDS copy of a log that is kept"}
+
 // WaitsForCopy reports whether the segment may be deleted once a store has a copy of it.
 func (v Verdict) WaitsForCopy() bool {
 	return v.Kind == ArchiveDelete || v.Kind == Defer && v.Reason == string(finding.NotSaved)

@@ -244,7 +244,7 @@ func decideImages(disk Disk, images Images, removed int) Step {
 	}
 
 	isTight := disk.IsTight(images.Bytes)
-	makesRoom := images.makeRoom(step.Frees) && !images.IsHeld
+	makesRoom := images.MakeRoom(step.Frees) && !images.IsHeld
 	writes := humanize.BytesUp(images.Bytes)
 	free := humanize.Bytes(disk.Free)
 	logObjection := images.activeLogObjection(disk)
@@ -296,8 +296,8 @@ func (i Images) cannotWait(disk Disk) bool {
 	return disk.IsTight(i.Bytes + max(i.Bytes, disk.Growth))
 }
 
-// makeRoom reports whether images that free this much leave more space than they found.
-func (i Images) makeRoom(frees int64) bool {
+// MakeRoom reports whether images that free this much leave more space than they found.
+func (i Images) MakeRoom(frees int64) bool {
 	if i.IsMeasured || i.KeptBy != "" {
 		return frees > i.Bytes
 	}

@@ -90,7 +90,7 @@ func TestDeletesPrecedeImages(t *testing.T) {
 	if imageAction.Reason != reason {
 		t.Errorf("\n got %s\nwant %s", imageAction.Reason, reason)
 	}
-	const wantFinding = "QM1: media images write up to 48.1 MiB, and make 24 more extents (384.1 MiB) eligible"
+	const wantFinding = "QM1: media images write up to 48.1 MiB, and advance the media recovery point"
 	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesPlanned, wantFinding) {
 		t.Errorf("%v\nwant %s", found, wantFinding)
 	}

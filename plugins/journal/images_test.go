@@ -105,7 +105,7 @@ func TestDeletesPrecedeImages(t *testing.T) {
 	if remove.ID != "delete-1" || remove.Segment.Name != "AMQA000043" || len(remove.DependsOn) > 0 {
 		t.Errorf("delete action: %+v", remove)
 	}
-	const after = "QM1: media images write up to 22.2 MiB, and make 5 more receivers (490.2 MiB) eligible"
+	const after = "QM1: media images write up to 22.2 MiB, and advance the media recovery point"
 	if found := imageFindings(plan); len(found) != 1 || found[0] != finding.New(finding.ImagesPlanned, after) {
 		t.Errorf("findings: %v", found)
 	}

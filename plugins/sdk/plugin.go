@@ -139,7 +139,7 @@ type Plan struct {
 	Findings []finding.Finding `json:"findings,omitzero"` // in addition to Decision.Findings
 	Charts   []Chart           `json:"charts,omitzero"`   // in addition to the timelines drawn from Decision
 	Gauges   []Gauge           `json:"gauges,omitzero"`   // the attributes of Objects that are measurements
-	Replan   bool              `json:"replan,omitzero"`   // plan another round after the actions have run
+	Replan   bool              `json:"replan,omitzero"`   // plan another round after the actions have run; a dry run says so
 	Space    *SpacePlan        `json:"space,omitzero"`    // optional
 }
 

@@ -35,7 +35,7 @@ func TestDocsExample(t *testing.T) {
 		t.Fatalf("exit status %d: %s", code, &stderr)
 	}
 	report := strings.ReplaceAll(out.String(), transcript, "examples/qm1.mqt")
-	checkExample(t, "guides/report.md", report)
+	checkExample(t, "guides/report.md", 0, report)
 }
 
 // The README shows the demo's first night with deletions, and its recoveries.
@@ -54,26 +54,30 @@ func TestReadmeDemo(t *testing.T) {
 		}
 		parts = append(parts, part)
 	}
-	checkExample(t, "../README.md", strings.Join(parts, "  ...\n")+"\n")
+	checkExample(t, "../README.md", 0, strings.Join(parts, "  ...\n")+"\n")
 }
 
-// checkExample compares the generated example on a documentation page with want. With
-// -update it rewrites the example.
-func checkExample(t *testing.T, name, want string) {
+// checkExample compares a generated example on a documentation page with want. The first example
+// has the index 0. With -update it rewrites the example.
+func checkExample(t *testing.T, name string, index int, want string) {
 	t.Helper()
 	page := filepath.Join("..", "..", "docs", name)
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)
 	}
-	before, rest, hasBegin := strings.Cut(string(text), exampleBegin)
-	example, after, hasEnd := strings.Cut(rest, exampleEnd)
+	parts := strings.Split(string(text), exampleBegin)
+	if len(parts) <= index+1 {
+		t.Fatalf("%s has no example %d", page, index)
+	}
+	example, after, hasEnd := strings.Cut(parts[index+1], exampleEnd)
 	switch {
-	case !hasBegin || !hasEnd:
-		t.Fatalf("%s has no example markers", page)
+	case !hasEnd:
+		t.Fatalf("an example in %s has no end", page)
 	case example == want:
 	case *harness.Update:
-		if err := os.WriteFile(page, []byte(before+exampleBegin+want+exampleEnd+after), 0o644); err != nil {
+		parts[index+1] = want + exampleEnd + after
+		if err := os.WriteFile(page, []byte(strings.Join(parts, exampleBegin)), 0o644); err != nil {
 			t.Fatal(err)
 		}
 	default:

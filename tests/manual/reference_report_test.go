@@ -40,6 +40,7 @@ var reportEnums = map[string]string{
 	"Scenario.state":           readinessWords,
 	"Segment.verdict":          "keep delete archive+delete archive defer archived lost",
 	"Segment.state":            "current online saved freed partial zeroed empty reuse absent unknown",
+	"Segment.afterwards":       "delete archive+delete migrate remove-by-mq",
 	"Action.outcome":           "planned done failed pending retry unknown skipped",
 	"ReclaimStep.cost":         "nothing images limits min-age keep-newest margin store unsaved media-recovery restart",
 }

@@ -17,32 +17,39 @@ func TestTutorialPage(t *testing.T) {
 	testrun.Integration(t)
 	const messages = "mqhk sim messages PAYMENTS"
 	runner := newPageRunner(t, "tutorial.md")
-	var beforeDamage string
+	var beforeDamage, newestMarked string
 	runner.beforeCommand = map[string]func(){
 		"mqhk run": func() {
 			plan := runner.run("mqhk plan --target PAYMENTS --fail-on warning")
 			beginning, _, _ := strings.Cut(plan, "\nPROBE ")
-			checkExample(t, "tutorial.md", beginning)
+			checkExample(t, "tutorial.md", 0, beginning)
 			runner.match("mqhk plan --target PAYMENTS", `restart +S0000008.LOG.*\nmedia +S0000007.LOG`)
 		},
 		"mqhk sim fault PAYMENTS damage ARCHIVE": func() {
 			runner.match("mqhk history --limit 1", `7 of 7 deleted, 28 other files deleted`)
 			beforeDamage = runner.run(messages)
 		},
+		"mqhk sim advance 24h": func() {
+			recovered := runner.run(messages)
+			if recovered != beforeDamage || !strings.Contains(recovered, "ARCHIVE") {
+				t.Errorf("messages before the damage:\n%safter the recovery:\n%s", beforeDamage, recovered)
+			}
+			runner.match("mqhk status", `^TARGET .*\nORDERS +ok .*\nPAYMENTS +ok .*\nQSG1 +ok .*\n\nno agent is running\n$`)
+			// A new observation of every target agrees with that status.
+			runner.run("mqhk plan --fail-on warning")
+
+			runner.beforeCommand["mqhk run --target PAYMENTS --apply"] = func() {
+				plan := runner.run("mqhk plan --target PAYMENTS --fail-on warning")
+				beginning, _, _ := strings.Cut(plan, "\nPROBE ")
+				checkExample(t, "tutorial.md", 1, beginning)
+				checkExample(t, "guides/report.md", 1, beginning)
+				newestMarked = regexp.MustCompile(`(\S+) .* may delete +currently being written`).FindStringSubmatch(plan)[1]
+			}
+		},
 	}
 	runner.runSteps()
 
-	recovered := runner.run(messages)
-	if recovered != beforeDamage || !strings.Contains(recovered, "ARCHIVE") {
-		t.Errorf("messages before the damage:\n%safter the recovery:\n%s", beforeDamage, recovered)
-	}
-	lastBlock := runner.page[strings.LastIndex(runner.page, "```sh"):]
-	if !strings.Contains(lastBlock, "\nmqhk status\n```") {
-		t.Error("the last command of the tutorial is not a plain mqhk status")
-	}
-	runner.match("mqhk status", `^TARGET .*\nORDERS +ok .*\nPAYMENTS +ok .*\nQSG1 +ok .*\n\nno agent is running\n$`)
-	// A new observation of every target agrees with that status.
-	runner.run("mqhk plan --fail-on warning")
+	runner.match("ls estate/systems/*/var/mqm/log/PAYMENTS/active", "^"+newestMarked+"\n")
 	runner.match("ls -A", `^estate\nmqhk.d\n$`)
 }
 

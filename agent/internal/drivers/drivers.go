@@ -65,6 +65,13 @@ func Generations(settings policies.Settings) int {
 	return int(max(generations, 0))
 }
 
+// DeleteCopy returns the only z/OS log copy from which a task removes archive logs, or 0 if its
+// settings name none.
+func DeleteCopy(settings policies.Settings) int {
+	logCopy, _ := settings.Get(archives.DeleteCopySetting).(int64)
+	return int(logCopy)
+}
+
 // Dial returns a dialer, which opens the readers and the writer for a target, that sends
 // its commands over transport. It fails if the transport cannot carry the commands of the
 // target's platform.

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/format/cl"
 	"github.com/mqhk/mqhk/core/format/mqini"
@@ -27,9 +28,11 @@ import (
 // Driver implements [platform.Driver].
 type Driver struct{ platform.OpaqueComparer }
 
+var movesPoints = []classify.Verb{"RCDMQMIMG"}
+
 // Traits implements [platform.Driver].
 func (Driver) Traits() platform.Traits {
-	return platform.Traits{UsesSaveFiles: true, LogInPool: true, HasFiles: true, IgnoresPathCase: true}
+	return platform.Traits{UsesSaveFiles: true, LogInPool: true, HasFiles: true, IgnoresPathCase: true, MovesPoints: movesPoints}
 }
 
 // LogSpace implements [platform.SpaceReader].

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -26,9 +27,11 @@ type Driver struct{}
 
 var planBatches = queries.PlanBatches()
 
+var movesPoints = []classify.Verb{"RCDMQIMG"}
+
 // Traits implements [platform.Driver].
 func (Driver) Traits() platform.Traits {
-	return platform.Traits{MarksArchived: true, HasFiles: true, PlanBatches: planBatches}
+	return platform.Traits{MarksArchived: true, HasFiles: true, PlanBatches: planBatches, MovesPoints: movesPoints}
 }
 
 // LogSpace implements [platform.SpaceReader].

@@ -14,6 +14,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -34,6 +35,8 @@ var optIns = map[sdk.Kind]string{
 	sdk.KindArchive: policies.AllowMigrateArchiveLogs,
 }
 
+var movesPoints = []classify.Verb{"BACKUP CFSTRUCT", "ARCHIVE LOG"}
+
 // Traits implements [platform.Driver].
 func (Driver) Traits() platform.Traits {
 	return platform.Traits{
@@ -43,6 +46,7 @@ func (Driver) Traits() platform.Traits {
 		ReadsLogOnDemand:   true,
 		StablePositions:    true,
 		ShippedLogsAreKept: true,
+		MovesPoints:        movesPoints,
 	}
 }
 
@@ -58,9 +62,9 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
-	logs := &groupLogs{group: &group, cache: map[archives.Rules]archives.Facts{}}
+	logs := newGroupLogs(&group, archives.Build)
 	dataSets := map[recovery.SegmentID]*archives.DataSet{}
-	snapshot := platform.Snapshot{Decider: logs.decide}
+	snapshot := platform.Snapshot{Decider: logs.decide, AfterBackups: newGroupLogs(&group, archives.BuildAfterBackups).decideOneRun}
 	snapshot.Info = func(id recovery.SegmentID) platform.SegmentInfo {
 		d := dataSets[id]
 		if d == nil {
@@ -82,7 +86,12 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 // backups that it keeps, so the results are cached for each combination.
 type groupLogs struct {
 	group *zos.Group
+	build func(*zos.Group, archives.Rules) archives.Facts
 	cache map[archives.Rules]archives.Facts
+}
+
+func newGroupLogs(group *zos.Group, build func(*zos.Group, archives.Rules) archives.Facts) *groupLogs {
+	return &groupLogs{group: group, build: build, cache: map[archives.Rules]archives.Facts{}}
 }
 
 // facts returns each member's archive logs, with the log ranges that the task requires.
@@ -90,7 +99,7 @@ func (g *groupLogs) facts(retention platform.Retention) archives.Facts {
 	rules := archives.RulesFor(retention.Rule, retention.Generations)
 	facts, ok := g.cache[rules]
 	if !ok {
-		facts = archives.Build(g.group, rules)
+		facts = g.build(g.group, rules)
 		g.cache[rules] = facts
 	}
 	return facts
@@ -112,6 +121,37 @@ func (g *groupLogs) decide(retention platform.Retention) recovery.Decision {
 		for i, verdict := range m.Verdicts {
 			if verdict.Kind.Deletes() {
 				m.Verdicts[i] = recovery.Verdict{Kind: recovery.Keep, Reason: verdict.Reason, Explanation: "this strategy migrates archive logs and does not delete them"}
+			}
+		}
+	}
+	return decision
+}
+
+// decideOneRun returns what one run of a task removes; see [platform.Snapshot.AfterBackups].
+func (g *groupLogs) decideOneRun(retentions []platform.Retention, deleteCopy int) recovery.Decision {
+	own := retentions[0]
+	own.Migrate = archives.OperationFor(own.Rule.Strategy) == archives.Migrate
+	decision := g.decide(own)
+	maxDeletes := own.Rule.MaxDeletes
+	var others []recovery.Decision
+	for _, other := range retentions[1:] {
+		other.Migrate = own.Migrate
+		others = append(others, g.decide(other))
+		if limit := other.Rule.MaxDeletes; limit > 0 && (maxDeletes == 0 || limit < maxDeletes) {
+			maxDeletes = limit
+		}
+	}
+	g.facts(own).LimitToOneRun(&decision, deleteCopy, maxDeletes)
+
+	guard := recovery.GuardFor(append(others, decision)...)
+	for _, m := range decision.Managers {
+		for i, s := range m.Inventory.Segments {
+			switch {
+			case !m.Verdicts[i].Kind.Deletes():
+			case guard.Allow(s.ID, s.Fingerprint) != nil:
+				m.Verdicts[i].Kind = recovery.Defer
+			case own.Migrate:
+				m.Verdicts[i].Kind = recovery.Archive
 			}
 		}
 	}

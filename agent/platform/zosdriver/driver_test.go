@@ -150,7 +150,7 @@ func TestSnapshotDecidesEachRetention(t *testing.T) {
 			}
 		}
 		// In the example, only the facts of the aggressive strategy leave a log unneeded.
-		logs := groupLogs{&group, map[archives.Rules]archives.Facts{archives.RulesFor(recovery.RetentionRule{Strategy: strategy}, 1): archives.Build(&group, archives.RulesFor(recovery.RetentionRule{Strategy: recovery.Aggressive}, 1))}}
+		logs := groupLogs{&group, archives.Build, map[archives.Rules]archives.Facts{archives.RulesFor(recovery.RetentionRule{Strategy: strategy}, 1): archives.Build(&group, archives.RulesFor(recovery.RetentionRule{Strategy: recovery.Aggressive}, 1))}}
 		deletes := false
 		for _, m := range logs.decide(platform.Retention{Rule: rule, Generations: 1}).Managers {
 			deletes = deletes || slices.ContainsFunc(m.Verdicts, func(v recovery.Verdict) bool { return v.Kind.Deletes() })

@@ -69,6 +69,18 @@ var verdictStyles = map[recovery.VerdictKind]Style{
 	recovery.Lost:          {"lost", "required but missing"},
 }
 
+var removalStyles = map[record.Removal]Style{
+	record.Delete:        {"afterwards", "may be deleted afterwards"},
+	record.ArchiveDelete: {"afterwards", "may be deleted afterwards"},
+	record.Migrate:       {"afterwards", "may be migrated afterwards"},
+	record.RemoveByMQ:    {"afterwards", "MQ may remove it afterwards"},
+}
+
+// styleOf returns the style of a segment's mark, or else that of its verdict.
+func styleOf(s record.Segment) Style {
+	return cmp.Or(removalStyles[s.Afterwards], verdictStyles[recovery.ParseVerdictKind(s.Verdict)], otherStyle)
+}
+
 // Log is the segments of one queue manager with the verdicts of one plan, oldest first.
 type Log struct {
 	Name     string // labels the lane
@@ -100,20 +112,21 @@ func Timeline(title, noun string, logs []Log, points []record.Point) Lanes {
 	return l
 }
 
-// addLog adds a lane with one bar for each run of segments that have the same verdict.
+// addLog adds a lane with one bar for each run of segments that have the same style.
 func (l *Lanes) addLog(log Log, noun string) {
 	total := len(log.Segments)
 	position := func(i int) Percent { return PercentOf(float64(i), float64(total)) }
 	lane := Lane{Name: log.Name, Note: humanize.Count(total, noun)}
 	from := 0
 	for i, s := range log.Segments {
-		if i+1 < total && log.Segments[i+1].Verdict == s.Verdict {
+		if i+1 < total && styleOf(log.Segments[i+1]) == styleOf(s) {
 			continue
 		}
-		verdict := recovery.ParseVerdictKind(s.Verdict)
-		l.addBar(&lane, position(from), position(i+1), cmp.Or(verdictStyles[verdict], otherStyle), humanize.Count(i+1-from, noun))
+		l.addBar(&lane, position(from), position(i+1), styleOf(s), humanize.Count(i+1-from, noun))
 		from = i + 1
-		if verdict.Deletes() {
+		if s.Afterwards != "" {
+			lane.Marker = Tick{position(from), "latest cutoff"}
+		} else if recovery.ParseVerdictKind(s.Verdict).Deletes() {
 			lane.Marker = Tick{position(from), "cutoff"}
 		}
 	}

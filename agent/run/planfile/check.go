@@ -106,7 +106,49 @@ func (p Plan) Check(now time.Time, saved Task, current State) error {
 			return saved.Reject(SegmentChanged, "%s was %q and is now %q", a.Segment, a.Fingerprint, found[0].Fingerprint)
 		}
 	}
+	for _, m := range saved.Marks { // one that is gone needs no removal
+		if slices.ContainsFunc(existing[m.Segment], func(s recovery.Segment) bool { return !m.isOn(s) }) {
+			return saved.Reject(SegmentChanged, "%s was modified or replaced after the plan was made", m.Segment)
+		}
+	}
 	return nil
+}
+
+// Mark names a segment that the apply may remove after the saved actions, if a new plan and the guard
+// allow that. A name alone could be that of another segment, because names are reused and logs are
+// restored. [Plan.Check] therefore requires the same incarnation, recovery points that have not gone
+// back, and that each marked segment is unchanged or has only grown.
+type Mark struct {
+	Segment recovery.SegmentID `json:"segment"`
+	Removal record.Removal     `json:"removal"` // for the reviewer
+	Opened  string             `json:"opened,omitzero"`
+	// Fingerprint is empty for the segment that was being written.
+	Fingerprint string `json:"fingerprint,omitzero"`
+}
+
+// NewMark returns the mark on a segment.
+func NewMark(s recovery.Segment, removal record.Removal) Mark {
+	m := Mark{Segment: s.ID, Removal: removal, Opened: s.Opened}
+	if s.State != recovery.Current {
+		m.Fingerprint = s.Fingerprint
+	}
+	return m
+}
+
+func (m Mark) isOn(s recovery.Segment) bool {
+	return s.ID == m.Segment && s.Opened == m.Opened && (m.Fingerprint == "" || s.Fingerprint == m.Fingerprint)
+}
+
+// Marked returns a function that reports whether the task has marked a segment of the present log.
+func (t Task) Marked() func(recovery.Segment) bool {
+	marks := make(map[recovery.SegmentID]Mark, len(t.Marks))
+	for _, m := range t.Marks {
+		marks[m.Segment] = m
+	}
+	return func(s recovery.Segment) bool {
+		m, ok := marks[s.ID]
+		return ok && m.isOn(s)
+	}
 }
 
 // Reject returns a [*RejectedError] for the task.

@@ -3,8 +3,8 @@
 //
 // A saved plan is JSON whose ID is the hash of its content, so [Read] detects any edit.
 // Besides the actions it holds the state that they were planned from, which [Plan.Check]
-// compares with the current state. A plan that passes is still subject to the deletion
-// guard in package run.
+// compares with the current state, and the marks on the segments that may be removed
+// afterwards. A plan that passes is still subject to the deletion guard in package run.
 package planfile
 
 import (
@@ -66,7 +66,14 @@ type Task struct {
 	Findings     []finding.Finding `json:"findings"` // for the reviewer
 	Logs         []Log             `json:"logs"`
 	Actions      []sdk.Action      `json:"actions"`
+
+	// Afterwards and Marks are all that the apply may do after the actions.
+	Afterwards record.Afterwards `json:"afterwards,omitzero"`
+	Marks      []Mark            `json:"marks,omitzero"`
 }
+
+// GoesOn reports whether the apply plans again after the task's actions.
+func (t Task) GoesOn() bool { return t.Afterwards.MediaImages || len(t.Marks) > 0 }
 
 func (t Task) String() string { return t.Policy + "/" + t.Task + " on " + t.Target }
 
@@ -77,6 +84,9 @@ func New(created time.Time, host string, tasks []Task) (Plan, error) {
 	p.ID, err = p.digest()
 	return p, err
 }
+
+// Expires returns the time until which the plan can be applied.
+func (p Plan) Expires() time.Time { return p.Created.Add(maxAge) }
 
 // digest returns the SHA-256 of the plan's text with an empty ID.
 func (p Plan) digest() (string, error) {

@@ -176,11 +176,7 @@ func (p Planner) plannedImageFindings(forecast imageForecast, history sdk.ImageH
 }
 
 func (p Planner) imagesPlanned(step space.Step) finding.Finding {
-	text := fmt.Sprintf("media images write up to %s, and make %s (%s) eligible",
-		humanize.BytesUp(step.Writes), humanize.Count(step.Segments, "more "+p.Segment), humanize.Bytes(step.Frees))
-	if step.Segments == 0 {
-		text = fmt.Sprintf("media images write up to %s, and advance the media recovery point", humanize.BytesUp(step.Writes))
-	}
+	text := fmt.Sprintf("media images write up to %s, and advance the media recovery point", humanize.BytesUp(step.Writes))
 	if p.inventory().Remover != recovery.ByHousekeeper {
 		text = fmt.Sprintf("the queue manager itself removes the %s that the images make superfluous", humanize.Plural(p.Segment))
 	}

@@ -213,11 +213,20 @@ func formatCommands(verb string, count int) string {
 
 // formatPlanCounts summarizes the decisions of a plan.
 func formatPlanCounts(totals record.Totals) string {
-	text := fmt.Sprintf("%d of %d eligible for deletion, %d deferred", totals.Delete, totals.Segments, totals.Defer)
+	text := fmt.Sprintf("%d of %d eligible for deletion", totals.Delete, totals.Segments)
+	if n := totals.Afterwards.Delete; n > 0 {
+		text += fmt.Sprintf(", up to %d more afterwards", n)
+	}
+	if n := totals.Afterwards.RemoveByMQ; n > 0 {
+		text += fmt.Sprintf(", MQ may remove up to %d afterwards", n)
+	}
+	text += fmt.Sprintf(", %d deferred", totals.Defer)
 	if totals.Waiting > 0 {
 		text += fmt.Sprintf(", %d WAITING FOR A STORE", totals.Waiting)
 	}
-	if totals.Archive > 0 {
+	if n := totals.Afterwards.Archive; n > 0 {
+		text += fmt.Sprintf(", up to %d to save", totals.Archive+n)
+	} else if totals.Archive > 0 {
 		text += fmt.Sprintf(", %d to save", totals.Archive)
 	}
 	if totals.Lost > 0 {

@@ -38,9 +38,14 @@ func (a *app) planCommand() *cobra.Command {
 a dry run: it cannot change anything. If you name several policies, the report
 compares them side by side, using the same data from the target.
 
+An apply may go on after the actions of its plan, for example to delete the log that
+its media images have made unneeded. The column AFTERWARDS marks those segments, and
+figures that include them say "up to".
+
 With -o, the plan is also saved in a file for review. You can then apply that plan
-once, within a day, with "mqhk run --plan FILE --apply". If the plan has no
-actions, no file is written, and the exit status is 1.
+once, within a day, with "mqhk run --plan FILE --apply". Only such a plan is binding.
+If the plan has nothing to do, no file is written, and the exit status is 1. A
+comparison of policies cannot be saved; choose one with --policy.
 
 Use --need when a disk is filling up. The report then also lists ways to free
 space, including media images, each with its command. The options that give up
@@ -54,7 +59,7 @@ least come first. They are suggestions and are not part of the plan.`,
 	a.addSelectionFlags(cmd, &opts.Selection)
 	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")
 	addVerboseFlag(cmd, &opts.verbose)
-	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions")
+	cmd.Flags().BoolVar(&opts.detailedExitCode, "detailed-exitcode", false, "exit with status 2 if the plan has actions, or an apply may act afterwards")
 	cmd.Flags().StringVar(&opts.need, "need", "", "show ways to free `SIZE`, such as 20GiB, and the effect of each on recovery")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 on findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
@@ -149,7 +154,7 @@ func planExitError(record record.Record, opts planOptions) error {
 			failed = true
 			pluginFailed = pluginFailed || t.Failure == run.FailedPlugin
 		}
-		hasActions = hasActions || len(t.Actions) > 0
+		hasActions = hasActions || t.HasWork()
 	}
 	switch {
 	case pluginFailed:

@@ -42,6 +42,7 @@ in any mode.
 With --plan, use a saved plan instead of making a new one. Without --apply, the
 saved plan is checked against the current state, and the report shows what it
 would do or why it is refused. You can repeat this check as often as you like.
+After the saved actions, the apply removes only segments that the saved plan has marked.
 A saved plan is refused if it was edited, already applied or is older than a day,
 or if its policy, plugin, queue manager or segments have changed. Use the same
 --config and --state as for "mqhk plan".

@@ -116,6 +116,15 @@ type DataSet struct {
 func Build(g *zos.Group, rules Rules) Facts {
 	b := newBuilder(g, rules)
 	b.addStructureRanges()
+	return b.build()
+}
+
+// BuildAfterBackups is like [Build], as if all structures had just been backed up, so that they need
+// none of the log. It is only for a preview: its inventories must never permit a deletion.
+func BuildAfterBackups(g *zos.Group, rules Rules) Facts { return newBuilder(g, rules).build() }
+
+func (b *builder) build() Facts {
+	g := b.group
 	for _, l := range b.members {
 		l.requireOfflinePageSets()
 		// A stopped member cannot report with DISPLAY USAGE which log it needs.

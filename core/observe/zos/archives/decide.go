@@ -58,8 +58,8 @@ const (
 // blocks only that member. The others' logs serve it only in the recovery of a structure, and
 // a doubt about that is in [Facts.Blocking].
 //
-// MQ can write each archive log in two copies. The caller must restrict a run to one of
-// the copies and then apply rule.MaxDeletes.
+// MQ can write each archive log in two copies. [Facts.LimitToOneRun] restricts a run to one of
+// the copies and applies rule.MaxDeletes.
 func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) recovery.Decision {
 	effective := rule
 	effective.HasStore = false

@@ -407,7 +407,7 @@ func (log *Log) decideExtras(manager recovery.ManagerDecision, rule recovery.Ret
 			var verdict recovery.Verdict
 			switch {
 			case log.keepsLogOf(extra, manager.Verdicts, released):
-				verdict = KeptWithLog
+				verdict = recovery.KeptWithLog
 			case extra.listed == nil && !isOldestReleased:
 				verdict = keep(ReasonOldestLogKept, "not in the BSDS; kept for as long as the oldest log in the BSDS is kept")
 			case extra.isNewest:
@@ -419,9 +419,6 @@ func (log *Log) decideExtras(manager recovery.ManagerDecision, rule recovery.Ret
 		}
 	}
 }
-
-// KeptWithLog is the verdict on the BSDS copy of an archive log that is kept.
-var KeptWithLog = keep(recovery.ReasonKeptWithLog, "the BSDS copy of a log that is kept")
 
 func keep(reason, explanation string) recovery.Verdict {
 	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Explanation: explanation}

@@ -23,14 +23,8 @@ import (
 // max_deletes limit.
 func (p *planner) decide() {
 	p.decision = p.facts.Decide(p.group, p.request.Retention, archives.OperationFor(p.request.Retention.Strategy))
-	p.logCopy = p.chooseCopy()
+	p.logCopy = p.facts.LimitToOneRun(&p.decision, int(p.request.Config.Int(deleteCopySetting)), p.request.Retention.MaxDeletes)
 	for i := range p.decision.Managers {
-		p.applyLimit(i, p.logCopy)
-		if p.request.Config.Int(deleteCopySetting) == 0 && p.logCopy != 0 {
-			p.applyLimit(i, bsds.Copies+1-p.logCopy) // so that the verdicts show the whole backlog
-		}
-		p.keepOtherCopy(i)
-		p.keepCopiesOfKeptLogs(i)
 		p.finishVerdicts(i)
 	}
 }
@@ -42,74 +36,6 @@ func (p *planner) forEachEligible(logIndex int, fn func(i int, verdict *recovery
 	for i := range verdicts {
 		if verdicts[i].Kind.Deletes() {
 			fn(i, &verdicts[i])
-		}
-	}
-}
-
-// chooseCopy returns the log copy to prune: the copy named by delete_copy, or else the
-// copy with more eligible data sets, so that successive runs alternate. Copy 2 wins a
-// tie. If no copy is configured and nothing is eligible, it returns 0.
-func (p *planner) chooseCopy() int {
-	// indexed by copy number
-	var eligible [bsds.Copies + 1]int
-	for logIndex := range p.decision.Managers {
-		p.forEachEligible(logIndex, func(i int, _ *recovery.Verdict) { eligible[p.facts.Logs[logIndex].DataSet(i).Copy]++ })
-	}
-	switch configured := int(p.request.Config.Int(deleteCopySetting)); {
-	case configured != 0:
-		return configured
-	case eligible[1] == 0 && eligible[2] == 0:
-		return 0
-	case eligible[1] > eligible[2]:
-		return 1
-	}
-	return 2
-}
-
-// keepOtherCopy keeps the data sets of the copy that is not pruned in this run, so that a
-// run never deletes both copies of an archive log.
-func (p *planner) keepOtherCopy(logIndex int) {
-	explanation := fmt.Sprintf("not needed for recovery; this run removes only copy %d, so it is left for a later run", p.logCopy)
-	if p.request.Config.Int(deleteCopySetting) != 0 {
-		explanation = fmt.Sprintf("not needed for recovery; the task removes only copy %d", p.logCopy)
-	}
-	p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
-		if p.facts.Logs[logIndex].DataSet(i).Copy != p.logCopy {
-			*verdict = recovery.Verdict{Kind: recovery.Keep, Reason: reasonOtherCopy, Explanation: explanation}
-		}
-	})
-}
-
-// applyLimit holds back all but the oldest MaxDeletes eligible archive logs in one copy of a member's log.
-func (p *planner) applyLimit(logIndex, logCopy int) {
-	log := &p.facts.Logs[logIndex]
-	limit := p.request.Retention.MaxDeletes
-	count := 0
-	for _, oldestFirst := range []recovery.State{recovery.Unlisted, recovery.Saved} {
-		p.forEachEligible(logIndex, func(i int, verdict *recovery.Verdict) {
-			if log.Inventory.Segments[i].State != oldestFirst || log.DataSet(i).Copy != logCopy {
-				return
-			}
-			count++
-			if limit > 0 && count > limit {
-				*verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
-			}
-		})
-	}
-	if limit > 0 && count > limit && logCopy == p.logCopy {
-		p.decision.Findings = append(p.decision.Findings, finding.New(finding.LimitReached,
-			"%s: %d data sets are eligible; this run is limited to the oldest %d", log.Member, count, limit).
-			About(log.Member).WithMeasurement(float64(count), finding.Count))
-	}
-}
-
-// keepCopiesOfKeptLogs keeps the BSDS copies of the logs that this run leaves for a later one.
-func (p *planner) keepCopiesOfKeptLogs(logIndex int) {
-	log := &p.facts.Logs[logIndex]
-	verdicts := p.decision.Managers[logIndex].Verdicts
-	for i, extra := range log.Extras {
-		if extra.Parent >= 0 && (verdicts[extra.Parent].Reason == reasonOtherCopy || verdicts[extra.Parent].Kind == recovery.Defer) {
-			verdicts[len(log.DataSets)+i] = archives.KeptWithLog
 		}
 	}
 }
@@ -208,11 +134,8 @@ func (p *planner) newAction(logIndex, i, number int) sdk.Action {
 	return action
 }
 
-// Verdict reasons that the plugin adds to those of package archives.
-const (
-	reasonOtherCopy = "other-copy"
-	reasonMigrate   = "moved-not-deleted"
-)
+// reasonMigrate is the verdict reason that the plugin adds to those of package archives.
+const reasonMigrate = "moved-not-deleted"
 
 // keepReasons describes why unneeded data sets are kept, in report order.
 var keepReasons = []struct{ reason, text string }{
@@ -222,7 +145,7 @@ var keepReasons = []struct{ reason, text string }{
 	{archives.ReasonVolumesUnknown, "are on volumes that are not known to be disks"},
 	{archives.ReasonNotCatalogued, "are not in the catalog"},
 	{archives.ReasonMigrated, "are already migrated"},
-	{reasonOtherCopy, "belong to the other log copy and are left for a later run"},
+	{archives.ReasonOtherCopy, "belong to the other log copy and are left for a later run"},
 }
 
 // keptFindings counts, by reason, the data sets that are kept although recovery does not

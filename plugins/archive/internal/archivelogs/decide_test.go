@@ -32,7 +32,7 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	if v := verdictOf(t, plan, 2, 1); v.Kind != recovery.Delete || v.Reason != "not-needed" || v.Explanation != "not needed for recovery" {
 		t.Errorf("unneeded log of the pruned copy: %+v", v)
 	}
-	if v := verdictOf(t, plan, 1, 1); v.Kind != recovery.Keep || v.Reason != reasonOtherCopy {
+	if v := verdictOf(t, plan, 1, 1); v.Kind != recovery.Keep || v.Reason != archives.ReasonOtherCopy {
 		t.Errorf("unneeded log of the other copy: %+v", v)
 	}
 	if v := verdictOf(t, plan, 1, 24); v.Kind != recovery.Keep || !strings.HasPrefix(v.Reason, "needed-") {

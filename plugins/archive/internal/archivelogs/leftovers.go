@@ -86,7 +86,7 @@ var permanentReasons = map[string]string{
 	archives.ReasonOwnerUnknown:     "Find out whose they are, and delete them yourself. Give each queue manager its own prefixes (ARCPFX1, ARCPFX2).",
 	archives.ReasonOldestLogKept:    "The BSDS covers hardly more log than is needed. Raise MAXARCH (SET LOG, CSQ6LOGP), use larger active logs, or keep less log.",
 	archives.ReasonNotPermitted:     unlistedRemedy,
-	reasonOtherCopy:                 "Take delete_copy out of the task, so that the runs delete both copies in turn.",
+	archives.ReasonOtherCopy:        "Take delete_copy out of the task, so that the runs delete both copies in turn.",
 }
 
 // notRemovedFindings reports the unneeded data sets that a task will never remove, although it may
@@ -146,7 +146,7 @@ func (p *planner) staysForEver(log *archives.Log, i int, verdict recovery.Verdic
 		return false // those that an old clean-up job has left are small, and do not become more
 	case verdict.Reason == archives.ReasonOldestLogKept:
 		return !extra.Waits(p.group.Now.Time)
-	case verdict.Reason == reasonOtherCopy:
+	case verdict.Reason == archives.ReasonOtherCopy:
 		return p.request.Config.Int(deleteCopySetting) != 0
 	case verdict.Reason == archives.ReasonRetained:
 		return log.DataSet(i).Expires.Never

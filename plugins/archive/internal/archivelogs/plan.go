@@ -137,7 +137,7 @@ const (
 	generationsSetting       = archives.GenerationsSetting
 	pageSetIntervalSetting   = "page_set_interval"
 	structureIntervalSetting = "structure_interval"
-	deleteCopySetting        = "delete_copy"
+	deleteCopySetting        = archives.DeleteCopySetting
 	switchesPerDaySetting    = "log_switches_per_day"
 )
 

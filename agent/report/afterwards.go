@@ -1,0 +1,162 @@
+package report
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/internal/shell"
+)
+
+// removalTexts has the words for the mark on a segment.
+var removalTexts = map[record.Removal]string{
+	record.Delete:        "may delete",
+	record.ArchiveDelete: "may archive+delete",
+	record.Migrate:       "may migrate",
+	record.RemoveByMQ:    "MQ may remove",
+}
+
+func removalCell(removal record.Removal) cell {
+	if removal == "" {
+		return plain("-")
+	}
+	return styled(toneWarning, removalTexts[removal])
+}
+
+// addRemovalColumn adds the column of the marks to a table of ranges, before its last column. A
+// table without marks does not get it.
+func addRemovalColumn(t *table, ranges [][]record.Segment) {
+	if !slices.ContainsFunc(ranges, func(r []record.Segment) bool { return r[0].Afterwards != "" }) {
+		return
+	}
+	column := len(t.Header) - 1
+	t.Header = slices.Insert(t.Header, column, "afterwards")
+	for i, r := range ranges {
+		t.Rows[i] = slices.Insert(t.Rows[i], column, removalCell(r[0].Afterwards))
+	}
+}
+
+// upTo formats the sum of an exact figure and of an upper bound, which may be 0.
+func upTo[N int | int64](exact, bound N, format func(N) string) string {
+	if bound == 0 {
+		return format(exact)
+	}
+	return "up to " + format(exact+bound)
+}
+
+// withAfterwards completes the description of a dry run's actions, which may be empty, with what an
+// apply may do after them. For example, "would record media images" becomes "would record media
+// images, and then delete up to 7 extents (3.5 MiB)".
+func (c changes) withAfterwards(actions, noun string) string {
+	marked := c.marked
+	count := func(n, earlier int) string {
+		if earlier > 0 {
+			return "up to " + humanize.Count(n, "more "+noun)
+		}
+		return "up to " + humanize.Count(n, noun)
+	}
+	var steps []string
+	if c.laterImages > 0 && c.images == 0 {
+		steps = append(steps, "record media images")
+	}
+	verb := "then "
+	if len(steps) > 0 {
+		verb = "may then "
+	}
+	switch {
+	case marked.Archive > 0 && marked.Delete > 0:
+		steps = append(steps, "archive up to "+humanize.Comma(marked.Archive))
+	case marked.Archive > 0:
+		steps = append(steps, "archive "+count(marked.Archive, c.archived))
+	}
+	if marked.Delete > 0 {
+		steps = append(steps, "delete "+count(marked.Delete, c.deleted))
+	}
+	text := actions
+	switch {
+	case len(steps) > 0 && actions == "":
+		text = "may " + humanize.List(steps)
+	case len(steps) > 0:
+		text += ", and " + verb + humanize.List(steps)
+	}
+	if marked.RemoveByMQ > 0 {
+		text = joinTexts("; ", text, "MQ may then remove "+count(marked.RemoveByMQ, marked.Delete))
+	}
+	switch {
+	case marked.BytesFreed == 0: // it is unknown
+	case marked.Delete > 0 && marked.RemoveByMQ > 0:
+		text += " (together " + humanize.Bytes(marked.BytesFreed) + ")"
+	default:
+		text += " (" + humanize.Bytes(marked.BytesFreed) + ")"
+	}
+	return text
+}
+
+// announcements returns a sentence for each thing that a run has to announce and no table shows.
+func (o overview) announcements() []string {
+	var sentences []string
+	add := func(applies func(record.Target) bool, describe func(plans []record.Target, targets string) string) {
+		plans := slices.DeleteFunc(slices.Clone(o.Targets), func(t record.Target) bool { return !applies(t) })
+		if len(plans) > 0 {
+			sentences = append(sentences, describe(plans, o.describeSubjects(plans)))
+		}
+	}
+	// The first line of a comparison does not say what the policies do.
+	add(func(t record.Target) bool { return t.Afterwards.MediaImages && o.hasAlternatives }, func(_ []record.Target, targets string) string {
+		return targets + ": an apply may record media images."
+	})
+	add(func(t record.Target) bool { return t.Afterwards.ArchivesNewLog }, func(_ []record.Target, targets string) string {
+		return targets + ": an apply may also move the log that the media images write to the store. That log is not listed, because it has no names yet."
+	})
+	add(func(t record.Target) bool { return t.Afterwards.IsUnknown }, func(plans []record.Target, targets string) string {
+		plugins := repeat.Distinct(plans, func(t record.Target) string { return t.Plugin })
+		return fmt.Sprintf("%s: plugin %s plans again after these actions, and may then propose any action that its task allows.", targets, humanize.List(plugins))
+	})
+	add(func(t record.Target) bool { return t.Prunes }, func(plans []record.Target, _ string) string {
+		subject := "Policy " + plans[0].Policy + " also prunes"
+		if names := policyNames(plans); len(names) > 1 {
+			subject = "Policies " + humanize.List(names) + " also prune"
+		}
+		if o.Run.Plan != "" {
+			return subject + " old copies from the store, but a saved plan never starts a prune."
+		}
+		name := "TARGET"
+		if names := targetNames(plans); len(names) == 1 {
+			name, _ = shell.Line(names[0]) // a target's name is printable
+		}
+		return subject + " old copies from the store; `mqhk archive prune " + name + "` shows them."
+	})
+	switch {
+	case o.Run.PlanExpires != "":
+		sentences = append(sentences, fmt.Sprintf("Saved plan %s", o.Run.Plan), fmt.Sprintf("It can be applied once, until %s.", o.Run.PlanExpires))
+	case o.Run.Plan != "":
+		sentences = append(sentences, fmt.Sprintf("Saved plan %s", o.Run.Plan))
+	}
+	return sentences
+}
+
+// describeSubjects names the targets of some plans and, in a comparison, their policies.
+func (o overview) describeSubjects(plans []record.Target) string {
+	text := abbreviateList(targetNames(plans))
+	if o.hasAlternatives {
+		text += " (" + strings.Join(policyNames(plans), ", ") + ")"
+	}
+	return text
+}
+
+func targetNames(plans []record.Target) []string {
+	return repeat.Distinct(plans, func(t record.Target) string { return t.Name })
+}
+
+func (o overview) addAnnouncements(d *document) {
+	sentences := o.announcements()
+	if len(sentences) > 0 {
+		d.addBreak()
+	}
+	for _, text := range sentences {
+		d.addParagraph(plain(text))
+	}
+}
