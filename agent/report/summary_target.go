@@ -183,12 +183,13 @@ func describeObject(object record.Object) string {
 }
 
 // commandSummary lists the actions that do not handle a segment, such as backups and
-// media images. In a comparison, each has its policy in place of its outcome.
+// media images. In a comparison, each is listed once, with its policies in place of its outcome.
 func commandSummary(plans []record.Target, isComparison bool) table {
 	t := table{Header: []string{"action", "outcome", "details"}}
 	if isComparison {
-		t.Header[1] = "policy"
+		t.Header[1] = "policies"
 	}
+	rowOf := map[string]int{} // by details
 	for _, plan := range plans {
 		for _, a := range plan.Actions {
 			if isSegmentAction(a) {
@@ -199,8 +200,13 @@ func commandSummary(plans []record.Target, isComparison bool) table {
 				details = joinTexts(": ", a.Object, a.Reason, abbreviateList(fileNames(a)))
 			}
 			cells := []cell{plain(string(a.Kind)), outcomeCell(a), plain(details)}
+			if i, isListed := rowOf[details]; isListed {
+				t.Rows[i][1].Text += ", " + plan.Policy
+				continue
+			}
 			if isComparison {
 				cells[1] = plain(plan.Policy)
+				rowOf[details] = len(t.Rows)
 			}
 			t.Rows = append(t.Rows, cells)
 		}
