@@ -65,7 +65,7 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 	}
 	attrs := []any{"mode", r.Task.Settings.Mode, "dur", res.elapsed.Round(time.Millisecond), "outcome", outcome}
 	if t := res.rec.Targets; len(t) > 0 && t[0].ReadBack != nil {
-		attrs = append(attrs, "deleted", t[0].ReadBack.Deleted, "bytes_freed", t[0].ReadBack.BytesFreed)
+		attrs = append(attrs, "deleted", t[0].Totals.Delete, "bytes_freed", t[0].Totals.BytesFreed)
 	}
 	if r.Trigger != "" {
 		attrs = append(attrs, "trigger", r.Trigger)

@@ -16,7 +16,7 @@ type ActionCounts struct {
 	DeletedFiles     int   `json:"files_deleted,omitzero"` // likewise, of CompletedDeletes
 	Archived         int   `json:"saved"`                  // segments and other files copied to a store and verified
 	Documents        int   `json:"documents"`              // versions that were saved
-	BytesFreed       int64 `json:"bytes_freed"`            // confirmed by observing the target after the apply
+	BytesFreed       int64 `json:"bytes_freed"`            // by deleting segments and other files
 
 	Commands   map[string]int `json:"commands,omitempty"` // those that succeeded, by verb, such as BACKUP CFSTRUCT
 	Released   int            `json:"released,omitzero"`  // extents that MQ was told are archived
@@ -26,19 +26,12 @@ type ActionCounts struct {
 }
 
 func (c *ActionCounts) add(action record.Action) {
-	if action.Kind == sdk.KindDelete {
-		c.PlannedDeletes++
-	}
 	if action.Outcome != sdk.Done {
 		c.Incomplete++
 		return
 	}
 	c.Completed++
 	switch action.Kind {
-	case sdk.KindDelete:
-		c.CompletedDeletes++
-	case sdk.KindArchive:
-		c.Archived++
 	case sdk.KindMarkArchived:
 		c.Released++
 	case sdk.KindSaveDocument:
@@ -47,6 +40,24 @@ func (c *ActionCounts) add(action record.Action) {
 		_, verb, _ := classify.Classify(mq.Language(action.Language), action.Command) // the guard has classified it before
 		c.Commands[string(verb)]++
 	default:
+	}
+}
+
+// addPrune counts the copies that a prune has deleted or marked. Its record lists no segments.
+func (c *ActionCounts) addPrune(target record.Target) {
+	for _, action := range target.Actions {
+		if action.Kind != sdk.KindDelete {
+			continue
+		}
+		c.PlannedDeletes++
+		if action.Outcome == sdk.Done {
+			c.CompletedDeletes++
+		}
+	}
+	for _, object := range target.Objects {
+		if object.Kind == "copy" && object.Verdict == string(prune.Mark) {
+			c.Marked++
+		}
 	}
 }
 
@@ -64,24 +75,25 @@ func CountActions(rec record.Record) ActionCounts {
 		for _, action := range target.Actions {
 			summary.add(action)
 		}
-		for _, object := range target.Objects {
-			if object.Kind == "copy" && object.Verdict == string(prune.Mark) {
-				summary.Marked++
-			}
+		switch {
+		case rec.Run.Mode == prune.Task || rec.Run.Mode == prune.RetireTask:
+			summary.addPrune(target)
+		case rec.DryRun:
+			summary.PlannedDeletes += target.Totals.Delete
+		default:
+			summary.PlannedDeletes += target.Totals.Eligible()
+			summary.CompletedDeletes += target.Totals.Delete
+			summary.Archived += target.Totals.Archive
 		}
 		planned, _ := target.CountFiles(sdk.KindDeleteFile, sdk.Planned)
-		deleted, freed := target.CountFiles(sdk.KindDeleteFile, sdk.Done)
+		deleted, _ := target.CountFiles(sdk.KindDeleteFile, sdk.Done)
 		saved, _ := target.CountFiles(sdk.KindSaveDocument, sdk.Done)
 		summary.PlannedDeletes += planned + deleted
 		summary.CompletedDeletes += deleted
 		summary.PlannedFiles += planned + deleted
 		summary.DeletedFiles += deleted
 		summary.Archived += saved
-		summary.BytesFreed += freed
-		// ReadBack is the result of observing the target again after the apply.
-		if target.ReadBack != nil {
-			summary.BytesFreed += target.ReadBack.BytesFreed
-		}
+		summary.BytesFreed += target.BytesFreed()
 	}
 	return summary
 }

@@ -19,7 +19,7 @@ type Run struct {
 	Policies  []string      `json:"policies"`
 	Tasks     []string      `json:"tasks"` // as policy/task
 	Targets   []string      `json:"targets"`
-	Totals    record.Totals `json:"totals"` // what was planned
+	Totals    record.Totals `json:"totals"` // what a dry run would do, or what an apply has done
 	Counts    ActionCounts  `json:"-"`
 	Scheduled bool          `json:"-"`
 	User      string        `json:"user,omitempty"`
@@ -41,13 +41,15 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 			return nil, err
 		}
 		s := Run{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
-		for k, t := range r.Targets {
+		for _, t := range r.Targets {
 			s.Policies = appendNew(s.Policies, t.Policy)
 			s.Targets = appendNew(s.Targets, t.Target)
 			if t.Task != "" {
 				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
 			}
-			if r.DryRun || k >= len(rec.Targets) || !rec.Targets[k].IsInModePlan() {
+		}
+		for _, t := range rec.Targets {
+			if rec.DryRun || !t.IsInModePlan() {
 				s.Totals.Add(t.Totals)
 			}
 		}

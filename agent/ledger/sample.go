@@ -60,8 +60,7 @@ func samplesOf(t record.Target) map[series]int64 {
 		}
 	}
 	if after, _ := t.LogSize(); after > 0 {
-		before := max(t.LogBefore, t.Totals.BytesKept+t.Totals.BytesFreed)
-		samples[trendSeries(LogSize, "")] = max(before, after)
+		samples[trendSeries(LogSize, "")] = max(t.LogBefore, after)
 	}
 	if t.LogSpace != nil {
 		after := t.LogSpace.Used()

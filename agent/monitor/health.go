@@ -110,7 +110,7 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	}
 	if t.Totals.Waiting > 0 && !finding.Has(t.Findings, finding.StoreUnusable) {
 		findings = append(findings, finding.New(finding.StoreUnusable, "only %d of %s can be deleted until a store is available",
-			t.Totals.Delete-t.Totals.Waiting, humanize.Count(t.Totals.Delete, "segment")))
+			t.Totals.Eligible()-t.Totals.Waiting, humanize.Count(t.Totals.Eligible(), "segment")))
 	}
 	for i, f := range findings {
 		if f.Code == finding.StoreUnusable && t.Totals.Waiting > 0 && !dryRun && !finding.Has(t.Findings, finding.FirstRun) {

@@ -28,7 +28,7 @@ type Summary struct {
 	Runs         int       `json:"runs"`         // one for each task on each target
 	Unsuccessful int       `json:"unsuccessful"` // see [record.Target.Succeeded]
 	Deleted      int       `json:"deleted"`      // segments
-	BytesFreed   int64     `json:"bytes_freed"`  // confirmed by observing the targets
+	BytesFreed   int64     `json:"bytes_freed"`  // their size
 }
 
 // sendSummary sends the latest summary, unless an agent has sent it already. Only one agent
@@ -91,7 +91,7 @@ func (s *Summary) addRuns(ctx context.Context, l *ledger.Ledger, filter ledger.F
 		return err
 	}
 	for _, r := range runs {
-		var rec record.Record // read only for deletions, and only once
+		var rec record.Record // read only for applies with a log, and only once
 		for i, t := range r.Targets {
 			if !targets[t.Target] || t.Policy == operation.ManualPolicy || r.Finished.IsZero() {
 				continue
@@ -100,7 +100,7 @@ func (s *Summary) addRuns(ctx context.Context, l *ledger.Ledger, filter ledger.F
 			if !t.Succeeded {
 				s.Unsuccessful++
 			}
-			if r.DryRun || t.Totals.Delete == 0 {
+			if r.DryRun || t.Totals.Segments == 0 {
 				continue
 			}
 			if rec.Run.ID == "" {
@@ -109,9 +109,9 @@ func (s *Summary) addRuns(ctx context.Context, l *ledger.Ledger, filter ledger.F
 					return err
 				}
 			}
-			if after := rec.Targets[i].ReadBack; after != nil {
-				s.Deleted += after.Deleted
-				s.BytesFreed += after.BytesFreed
+			if task := rec.Targets[i]; !task.IsInModePlan() {
+				s.Deleted += task.Totals.Delete
+				s.BytesFreed += task.Totals.BytesFreed
 			}
 		}
 	}

@@ -148,5 +148,5 @@ func (r Record) Kind(t Target) string {
 
 // NeedsRestore reports whether the task found that a segment which some recovery needs is not on the system.
 func (t Target) NeedsRestore() bool {
-	return t.Totals.Archived+t.Totals.Lost > 0
+	return t.Totals.Archived+t.Totals.Lost > 0 || slices.ContainsFunc(t.Segments, func(s Segment) bool { return s.CopyIsNeeded })
 }

@@ -158,7 +158,7 @@ type Target struct {
 	NoLog           bool              `json:"no_log,omitempty"`           // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	ReportsRecovery bool              `json:"reports_recovery,omitempty"` // the plugin declares that it reports on the recovery of its objects
 	Recovery        Recovery          `json:"recovery"`
-	Segments        []Segment         `json:"segments"`             // all log segments, oldest first
+	Segments        []Segment         `json:"segments"`             // all log segments, oldest first; in an apply, also those that it has deleted
 	Objects         []Object          `json:"objects"`              // other items in the plan
 	Actions         []Action          `json:"actions"`              // in plan order
 	Findings        []finding.Finding `json:"findings"`             // problems and remarks; see docs/reference/findings.md
@@ -168,7 +168,7 @@ type Target struct {
 	ReadBack        *ReadBack         `json:"read_back,omitempty"`  // state of the target after an apply
 	LogSpace        *disk.Space       `json:"log_space,omitempty"`  // the file system or ASP of the log at the end of the run
 	UsedBefore      int64             `json:"used_before,omitzero"` // bytes in use in that file system or ASP before an apply
-	LogBefore       int64             `json:"log_before,omitzero"`  // bytes of log before an apply that planned again; Totals are then those of the last plan
+	LogBefore       int64             `json:"log_before,omitzero"`  // bytes of log on the system before an apply
 	Stores          []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
 	Reclaim         *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
 	Afterwards      Afterwards        `json:"afterwards,omitzero"`  // only in a dry run, and absent if there is nothing to say
@@ -182,10 +182,10 @@ type Target struct {
 // ReadBack is the state of the target as observed again after an apply.
 type ReadBack struct {
 	Observed   string    `json:"observed"`    // observation time, by the target's clock
-	Segments   int       `json:"segments"`    // number of segments on the system
+	Segments   int       `json:"segments"`    // number of segments on the system, without migrated ones
 	Bytes      int64     `json:"bytes"`       // their total size
-	Deleted    int       `json:"deleted"`     // segments whose deletion by this run was confirmed
-	BytesFreed int64     `json:"bytes_freed"` // their total size
+	Deleted    int       `json:"deleted"`     // the same as Totals.delete
+	BytesFreed int64     `json:"bytes_freed"` // the same as Totals.bytes_freed
 	Readiness  Readiness `json:"readiness"`   // based on the remaining segments
 }
 
@@ -289,6 +289,18 @@ type Scenario struct {
 //   - archive+delete: mqhk may copy it to the store, and then delete it
 //   - migrate: mqhk may migrate it (z/OS)
 //   - remove-by-mq: the queue manager itself may remove or reuse it
+//
+// An apply may plan several times. The verdict and the state are then those of the last plan that found
+// the segment on the system. The field result says what became of it:
+//   - kept: it is still on the system, and no plan was to delete it
+//   - deleted: mqhk has deleted it
+//   - archived+deleted: mqhk has copied it to the store, and deleted it
+//   - archived: mqhk has copied it to the store, and it is still on the system
+//   - migrated: mqhk has migrated it (z/OS)
+//   - removed-by-mq: the queue manager itself has removed or reused it during the apply
+//   - not-deleted: it is eligible for deletion, but the delete was not allowed, was skipped or has failed
+//   - unknown: mqhk has tried to delete it, and the next apply finds out whether that worked
+//   - absent: it is needed, but was not on the system when the apply began
 type Segment struct {
 	Name         string `json:"name"`              // as IBM MQ names it
 	Library      string `json:"library,omitempty"` // library of a receiver on IBM i
@@ -301,6 +313,9 @@ type Segment struct {
 	Opened       string `json:"opened,omitempty"`  // time of its first entry, by the target's clock
 
 	Afterwards Removal `json:"afterwards,omitempty"` // one of the marks above; absent if the segment has none
+
+	Result       Result `json:"result,omitempty"`         // one of the results above; absent in a dry run
+	CopyIsNeeded bool   `json:"copy_is_needed,omitempty"` // it has left the system in this apply, and a recovery would need its copy
 }
 
 // Object is an item in the plan other than a log segment.
@@ -331,7 +346,6 @@ type Action struct {
 	Reason       string    `json:"reason"`                // why the action is planned
 	Outcome      sdk.State `json:"outcome"`               // planned, done, failed, unknown, skipped or retry (left for a later run); in an apply, planned means that the task does not allow it or is in mode plan
 	Evidence     string    `json:"evidence"`              // how the outcome was determined
-	ExitCode     int       `json:"-"`                     // of a command that failed; for the next round
 	Unconfirmed  bool      `json:"unconfirmed,omitempty"` // the command has succeeded, but its effect does not show yet
 	Rollback     string    `json:"rollback,omitempty"`    // MQ's messages, if it rolled back a unit of work while the command ran
 
@@ -384,42 +398,6 @@ func (t Target) SavedConfiguration() (summary string, changes []Object) {
 		}
 	}
 	return summary, changes
-}
-
-// Totals counts segments by verdict.
-type Totals struct {
-	Segments   int   `json:"segments"`    // on the system
-	Delete     int   `json:"delete"`      // eligible for deletion, including those archived first
-	Archive    int   `json:"archive"`     // to be archived, whether or not then deleted
-	Keep       int   `json:"keep"`        // needed for recovery, or retained by a setting such as keep-newest
-	Defer      int   `json:"defer"`       // not needed, but its deletion is deferred
-	Archived   int   `json:"archived"`    // needed and only in a store
-	Lost       int   `json:"lost"`        // needed but neither on the system nor in a store
-	BytesFreed int64 `json:"bytes_freed"` // size of the Delete segments
-	BytesKept  int64 `json:"bytes_kept"`  // size of the others on the system
-
-	// Waiting is the part of Delete that cannot be deleted yet: segments that must be
-	// archived although no store can take them, and all newer ones.
-	Waiting      int   `json:"waiting,omitempty"`
-	BytesWaiting int64 `json:"bytes_waiting,omitempty"` // part of BytesFreed that belongs to the Waiting segments
-
-	Afterwards MarkedTotals `json:"afterwards,omitzero"` // absent if no segment has a mark; the other totals count these segments by their verdicts
-}
-
-// Add adds other to t.
-func (t *Totals) Add(other Totals) {
-	t.Segments += other.Segments
-	t.Delete += other.Delete
-	t.Archive += other.Archive
-	t.Keep += other.Keep
-	t.Defer += other.Defer
-	t.Archived += other.Archived
-	t.Lost += other.Lost
-	t.BytesFreed += other.BytesFreed
-	t.BytesKept += other.BytesKept
-	t.Waiting += other.Waiting
-	t.BytesWaiting += other.BytesWaiting
-	t.Afterwards.Add(other.Afterwards)
 }
 
 // Checker is equal for tasks that check the same things, so that a run of one can end the findings
@@ -487,12 +465,4 @@ func (t Target) blocksAll(f finding.Finding) bool {
 func (t Target) HasNoLog() bool {
 	recovery := t.Recovery
 	return t.NoLog || len(t.Objects) > 0 && len(t.Segments) == 0 && len(recovery.Points) == 0 && recovery.Restart == nil
-}
-
-// LogSize returns the size of the log that is on the system after the run.
-func (t Target) LogSize() (bytes int64, segments int) {
-	if t.ReadBack != nil && t.ReadBack.Segments > 0 {
-		return t.ReadBack.Bytes, t.ReadBack.Segments
-	}
-	return t.Totals.BytesKept + t.Totals.BytesFreed, t.Totals.Segments
 }

@@ -66,7 +66,11 @@ func (o overview) addPlan(d *document, plan record.Target) {
 	if o.hasCounts() && !plan.HasNoLog() {
 		addRecoveryPoints(d, plan)
 		addSegments(d, plan, o.IsDryRun(plan))
-		d.addTableSection("Effect of the plan", effectTable(planGroup{Plans: []record.Target{plan}}))
+		if o.IsDryRun(plan) {
+			d.addTableSection("Effect of the plan", effectTable(planGroup{Plans: []record.Target{plan}}))
+		} else {
+			d.addTableSection("Result of the apply", resultTable(plan))
+		}
 	}
 	d.addTableSection("FDC probes", probeTable(plan.Objects))
 	plan.Objects = slices.DeleteFunc(slices.Clone(plan.Objects), isProbe)
@@ -84,14 +88,59 @@ func (o overview) addPlan(d *document, plan record.Target) {
 		d.addParagraph(plain("None."))
 	}
 	d.addTableSection("Files", fileTable(plan))
-	if after := plan.ReadBack; after != nil {
-		t := pairs("observed", after.Observed, "confirmed deleted", fmt.Sprintf("%d, freeing %s", after.Deleted, humanize.Bytes(after.BytesFreed)),
-			"on the system", humanize.Count(after.Segments, segmentNoun(plan.Platform))+", "+humanize.Bytes(after.Bytes))
-		for i, s := range scenarios(after.Readiness) {
-			t.Rows = append(t.Rows, []cell{plain(scenarioNames[i]), scenarioCell(s)})
+}
+
+// resultTable says what an apply has done to a log, and how it has left the log.
+func resultTable(plan record.Target) table {
+	n := plan.Totals
+	noun := segmentNoun(plan.Platform)
+	ifAny := func(count int) string {
+		if count == 0 {
+			return ""
 		}
-		d.addTableSection("Verification after apply", t)
+		return strconv.Itoa(count)
 	}
+	bytes, segments := plan.LogSize()
+	t := pairs(
+		"deleted", fmt.Sprintf("%d, freeing %s", n.Delete, humanize.Bytes(n.BytesFreed)),
+		"removed by MQ", ifAny(n.RemovedByMQ),
+		"archived", strconv.Itoa(n.Archive),
+		"eligible, but not deleted", ifAny(n.NotDeleted),
+		"deferred", strconv.Itoa(n.Defer-n.NotDeleted),
+		"kept", strconv.Itoa(n.Keep),
+		"on the system", humanize.Count(segments, noun)+", "+humanize.Bytes(bytes),
+		"migrated so far", describeMigrated(n, noun),
+	)
+	readiness := plan.Recovery.Readiness
+	if plan.ReadBack != nil {
+		readiness = plan.ReadBack.Readiness
+		t.Rows = append(t.Rows, row("read back at", plan.ReadBack.Observed))
+	}
+	for i, c := range readinessCells(readiness, plan.Recovery.Guarantee) {
+		t.Rows = append(t.Rows, []cell{plain(scenarioNames[i]), c})
+	}
+	return t
+}
+
+// describeMigrated returns "" if no log is migrated.
+func describeMigrated(n record.Totals, noun string) string {
+	if n.Migrated == 0 {
+		return ""
+	}
+	return humanize.Count(n.Migrated, noun) + ", " + humanize.Bytes(n.BytesMigrated)
+}
+
+// readinessCells returns a cell for each of the [scenarioNames], with the guarantee if that differs.
+func readinessCells(readiness record.Readiness, guarantee record.Guarantee) (cells []cell) {
+	for i, guaranteed := range []string{guarantee.Restart, guarantee.MediaRecovery, guarantee.StartupDamage} {
+		s := scenarios(readiness)[i]
+		c := scenarioCell(s)
+		if guaranteed != s.State && recovery.ParseReadiness(guaranteed) != recovery.ReadinessUnknown {
+			c.Text += "; guaranteed: " + guaranteed
+		}
+		cells = append(cells, c)
+	}
+	return cells
 }
 
 // addRecoveryPoints lists the recovery points, and how to check them without mqhk.
@@ -146,17 +195,9 @@ func effectTable(g planGroup) table {
 		t.flexible = append(t.flexible, len(t.Header))
 		t.Header = append(t.Header, g.label(plan))
 		n := plan.Totals
-		guarantee := plan.Recovery.Guarantee
 		column := row(fmt.Sprintf("%d, freeing %s", n.Delete-n.Waiting, humanize.Bytes(n.BytesFreed-n.BytesWaiting)), strconv.Itoa(n.Waiting),
 			describeMarked(n.Afterwards), upTo(n.Archive, n.Afterwards.Archive, strconv.Itoa), strconv.Itoa(n.Defer), strconv.Itoa(n.Keep), describeSpaceInUse(n))
-		for i, guaranteed := range []string{guarantee.Restart, guarantee.MediaRecovery, guarantee.StartupDamage} {
-			s := scenarios(plan.Recovery.Readiness)[i]
-			c := scenarioCell(s)
-			if guaranteed != s.State && recovery.ParseReadiness(guaranteed) != recovery.ReadinessUnknown {
-				c.Text += "; guaranteed: " + guaranteed
-			}
-			column = append(column, c)
-		}
+		column = append(column, readinessCells(plan.Recovery.Readiness, plan.Recovery.Guarantee)...)
 		for i, c := range column {
 			if hasNoPlan(plan) {
 				c = styled(toneError, "no plan")
@@ -184,6 +225,9 @@ func describeSpaceInUse(n record.Totals) string {
 	text := humanize.Bytes(n.BytesKept + n.BytesWaiting)
 	if n.Afterwards.BytesFreed > 0 {
 		text += " before those removals"
+	}
+	if n.BytesMigrated > 0 {
+		text += "; another " + humanize.Bytes(n.BytesMigrated) + " is already migrated"
 	}
 	return text
 }

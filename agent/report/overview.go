@@ -262,7 +262,7 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 			byVerb[verb]++
 		}
 	}
-	c := changes{deleted: byKind[sdk.KindDelete], archived: byKind[sdk.KindArchive], other: byKind[sdk.KindCommand], documents: byKind[sdk.KindSaveDocument]}
+	c := changes{other: byKind[sdk.KindCommand], documents: byKind[sdk.KindSaveDocument]}
 	c.released = byKind[sdk.KindMarkArchived]
 	c.backups = byVerb["BACKUP CFSTRUCT"]
 	c.images = byVerb["RCDMQIMG"] + byVerb["RCDMQMIMG"]
@@ -270,22 +270,22 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 		c.images += byVerb["CHGJRN"] // it attaches the receiver for them
 	}
 	c.files, c.fileBytes = plan.CountFiles(sdk.KindDeleteFile, counted)
-	switch t := plan.Totals; {
-	case isDryRun && plan.Error == "":
-		c.deleted = t.Delete - t.Waiting
-		c.archived = t.Archive
-		c.freed = t.BytesFreed - t.BytesWaiting
-		c.waiting = t.Waiting
-		c.marked = t.Afterwards
-		if plan.Afterwards.MediaImages {
-			c.laterImages = 1
-		}
-		if lacksStore(plan) {
-			c.archived = 0
-		}
-	case plan.ReadBack != nil:
-		c.deleted = plan.ReadBack.Deleted
-		c.freed = plan.ReadBack.BytesFreed
+	t := plan.Totals
+	c.deleted = t.Delete
+	c.archived = t.Archive
+	c.freed = t.BytesFreed
+	if !isDryRun {
+		return c
+	}
+	c.deleted -= t.Waiting
+	c.freed -= t.BytesWaiting
+	c.waiting = t.Waiting
+	c.marked = t.Afterwards
+	if plan.Afterwards.MediaImages {
+		c.laterImages = 1
+	}
+	if lacksStore(plan) {
+		c.archived = 0
 	}
 	return c
 }

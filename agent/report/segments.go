@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // segmentRange is one or more segments of a queue manager, oldest first, that have the
@@ -110,54 +109,32 @@ func verdictCell(verdict string) cell {
 	return styled(toneGood, verdict)
 }
 
+// resultTexts has the results that a table shows in place of the verdict. For the others, the verdict says more.
+var resultTexts = map[record.Result]string{
+	record.Deleted:            "deleted",
+	record.ArchivedAndDeleted: "archived, deleted",
+	record.Archived:           "archived",
+	record.Migrated:           "migrated",
+	record.RemovedByMQ:        "removed by MQ",
+	record.NotDeleted:         notDeleted,
+	record.ResultUnknown:      resultUnknown,
+}
+
 // segmentResults returns a copy of the plan's segments, and the heading for their verdicts.
-// After an apply, each verdict that called for an action is replaced with what was done.
+// After an apply, a verdict is replaced with what became of the segment.
 func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segment, heading string) {
-	if isDryRun {
-		return slices.Clone(plan.Segments), "verdict"
-	}
-	results := resultsOf(plan)
 	segments = slices.Clone(plan.Segments)
-	for i := range segments {
-		if results[i] != "" {
-			segments[i].Verdict = results[i]
+	if isDryRun {
+		return segments, "verdict"
+	}
+	for i, s := range segments {
+		segments[i].Verdict = cmp.Or(resultTexts[s.Result], s.Verdict)
+		if s.Result == record.RemovedByMQ { // the reason is that of a plan that was still to keep it
+			segments[i].Reason = ""
+			segments[i].Explanation = "the queue manager no longer needed it"
 		}
 	}
 	return segments, "result"
-}
-
-// resultsOf returns what was done with each segment, or "" if its verdict called for no action.
-func resultsOf(plan record.Target) []string {
-	type group struct {
-		kind    sdk.Kind
-		manager string
-	}
-	outcomes := map[group]map[string]sdk.State{} // by the name of the segment
-	for _, a := range plan.Actions {
-		g := group{a.Kind, a.QueueManager}
-		if outcomes[g] == nil {
-			outcomes[g] = map[string]sdk.State{}
-		}
-		_, name := mq.SplitPath(a.Object)
-		outcomes[g][name] = a.Outcome
-	}
-	results := make([]string, len(plan.Segments))
-	for i, s := range plan.Segments {
-		deletion := outcomes[group{sdk.KindDelete, s.QueueManager}][s.Name]
-		switch archived := outcomes[group{sdk.KindArchive, s.QueueManager}][s.Name] == sdk.Done; {
-		case deletion == sdk.Unknown || deletion == sdk.Pending:
-			results[i] = resultUnknown
-		case archived && deletion == sdk.Done:
-			results[i] = "archived, deleted"
-		case deletion == sdk.Done:
-			results[i] = "deleted"
-		case archived:
-			results[i] = "archived"
-		case recovery.ParseVerdictKind(s.Verdict).Deletes():
-			results[i] = notDeleted
-		}
-	}
-	return results
 }
 
 // isBlocked reports whether a finding of the plan prevents the deletion of s. The reason
@@ -184,6 +161,7 @@ func segmentSummary(plan record.Target, isDryRun bool) table {
 	segments, heading := segmentResults(plan, isDryRun)
 	for i, s := range plan.Segments {
 		switch {
+		case s.Result.IsRemoval():
 		case isBlocked(plan, s):
 			segments[i].Explanation = "deletion blocked; see above"
 		case s.Verdict == recovery.ArchiveDelete.String() && lacksStore(plan):

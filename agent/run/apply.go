@@ -10,14 +10,15 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/restoreroom"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -25,7 +26,7 @@ import (
 // lockedTask is a job that holds the lease on its target.
 type lockedTask struct {
 	runner    *runner
-	job       job
+	result    *result // gets the facts
 	shared    *targetState
 	lock      *operation.Lock
 	turn      *operation.Lease // nil until takeTurn
@@ -35,7 +36,8 @@ type lockedTask struct {
 
 // lockTask takes the lease on the job's target. The context that it returns is canceled if the
 // lease is lost or a stop is requested.
-func (r *runner) lockTask(ctx context.Context, j job, shared *targetState) (context.Context, *lockedTask, error) {
+func (r *runner) lockTask(ctx context.Context, res *result, shared *targetState) (context.Context, *lockedTask, error) {
+	j := res.job
 	plugin, err := r.plugin(j)
 	if err != nil {
 		return ctx, nil, err
@@ -65,17 +67,19 @@ func (r *runner) lockTask(ctx context.Context, j job, shared *targetState) (cont
 	if plugin.Confirms() {
 		config.Confirm = func(ctx context.Context, action sdk.Action) (sdk.Result, error) { return r.confirm(ctx, j, action) }
 	}
-	return ctx, &lockedTask{runner: r, job: j, shared: shared, lock: lock, performer: perform.New(config)}, nil
+	res.hadLease = true
+	return ctx, &lockedTask{runner: r, result: res, shared: shared, lock: lock, performer: perform.New(config)}, nil
 }
 
 // unlock closes the connection and releases the leases. If a request has stopped the job, it
 // reports that as a finding, and not as an error.
-func (t *lockedTask) unlock(ctx context.Context, res result, err error) (result, error) {
+func (t *lockedTask) unlock(ctx context.Context, err error) error {
+	res := t.result
 	// A request that arrived after the last action stopped nothing.
 	request := operation.StopRequested(ctx)
-	if request != nil && (err != nil || !res.record.ActionsComplete(false)) {
-		res.record.Findings = append(res.record.Findings, finding.ForTarget(t.job.target.Name, finding.StoppedOnRequest, "the run %v", request))
-		if !res.isPlanned || errors.Is(err, request) || errors.Is(err, context.Canceled) {
+	if request != nil && (err != nil || res.facts.HasUndoneAction()) {
+		res.addFindings(finding.ForTarget(res.job.target.Name, finding.StoppedOnRequest, "the run %v", request))
+		if len(res.facts.Rounds) == 0 || errors.Is(err, request) || errors.Is(err, context.Canceled) {
 			err = nil
 		}
 	}
@@ -89,16 +93,17 @@ func (t *lockedTask) unlock(ctx context.Context, res result, err error) (result,
 		t.shared.leaseExpired = true
 	}
 	t.lock.Unlock(ctx, Done)
-	return res, err
+	return err
 }
 
-// reconcile returns a finding for each action of an earlier run whose outcome stays unknown.
-func (t *lockedTask) reconcile(ctx context.Context) ([]finding.Finding, error) {
+// reconcile adds a finding for each action of an earlier run whose outcome stays unknown.
+func (t *lockedTask) reconcile(ctx context.Context) error {
 	findings, found, err := t.performer.Reconcile(ctx)
 	if found {
 		t.shared.forgetResponses() // they are older than these outcomes
 	}
-	return append([]finding.Finding{}, findings...), err
+	t.result.addFindings(findings...)
+	return err
 }
 
 // confirm asks the plugin for the outcome of a command. That changes nothing, so it is safe to
@@ -117,28 +122,62 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 	return result, err
 }
 
-func (r *runner) newRound(ctx context.Context, j job, proposed proposal, checked guard.Result) perform.Round {
-	var room storeRoom
-	if slices.ContainsFunc(checked.Plan.Actions, isArchive) {
-		room, _ = r.storeChecker().measureStore(ctx, j, checked.Plan)
+// performRound performs the approved actions of a plan, if it has any. The round is valid with an
+// error too, and shows what was done until then.
+func (t *lockedTask) performRound(ctx context.Context, j job, p proposal, checked guard.Result) (account.Round, error) {
+	r := t.runner
+	round := r.newRound(ctx, j, p, checked)
+	if !j.task.IsCustom() {
+		err := r.writeSidecar(ctx, j, p.Snapshot, checked.Plan.Actions)
+		if errors.Is(err, connect.ErrUnreachable) {
+			return round, err
+		}
+		round.ActionFindings = append(round.ActionFindings, sidecarFindings(ctx, j, err)...)
 	}
-	round := perform.Round{
-		Approved: checked.Approved, Responses: proposed.responses, QMID: proposed.qmid,
-		NoStore: r.storeChecker().lacksStore(ctx, j, checked.Plan), StoreReserve: room.reserve,
+	actions := checked.Approved.Actions()
+	if len(actions) == 0 {
+		return round, nil
 	}
-	if !checked.Approved.NamesSegments() && j.guarded().NeedsSnapshot() {
-		round.Planned = proposed.Snapshot
+
+	// The promises of other hosts learn of the removals before, because this process may be killed, and
+	// again afterwards, because a run of such a host may have seen the log complete meanwhile.
+	var promised []recovery.Inventory // without other hosts, the snapshot need not stay in memory
+	if r.Ledger.IsShared() {
+		promised = p.Snapshot.Inventories
 	}
-	return round
+	if err := r.recordRemovals(ctx, j, promised, actions); err != nil {
+		return round, err
+	}
+	outcomes, findings, err := t.perform(ctx, r.performInput(ctx, j, p, checked))
+	round.Outcomes = outcomes
+	round.ActionFindings = append(round.ActionFindings, findings...)
+	if err != nil {
+		return round, err
+	}
+	return round, r.recordRemovals(ctx, j, promised, actions)
 }
 
-// perform performs one round. It returns rec with the findings of its last checks.
-func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perform.Round) (record.Target, perform.Outcomes, error) {
+func (r *runner) performInput(ctx context.Context, j job, p proposal, checked guard.Result) perform.Round {
+	input := perform.Round{Approved: checked.Approved, Responses: p.responses, QMID: p.qmid}
+	if slices.ContainsFunc(checked.Plan.Actions, isArchive) {
+		store := r.storeChecker(j)
+		input.NoStore = finding.Has(store.PlanFindings(ctx, checked.Plan), finding.StoreUnusable)
+		input.StoreReserve = store.Reserve(ctx, checked.Plan)
+	}
+	if !checked.Approved.NamesSegments() && j.guarded().NeedsSnapshot() {
+		input.Planned = p.Snapshot
+	}
+	return input
+}
+
+// perform returns the outcomes of a round's actions, and the findings of the last checks before them.
+func (t *lockedTask) perform(ctx context.Context, input perform.Round) (perform.Outcomes, []finding.Finding, error) {
 	r := t.runner
-	j := t.job
+	j := t.result.job
 	t.rounds++
-	t.shared.expectChanges(round.Approved.Actions())
-	round.Ready = func(ctx context.Context, snap snapshot.Snapshot, writer connect.Writer) error {
+	t.shared.expectChanges(input.Approved.Actions())
+	var findings []finding.Finding
+	input.Ready = func(ctx context.Context, snap snapshot.Snapshot, writer connect.Writer) error {
 		// A parallel run may have found the same directory since this one planned.
 		misplaced, err := r.CheckLocation(ctx, j.target, snap)
 		if err != nil {
@@ -148,7 +187,7 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 			return &guard.StopError{Finding: misplaced[0]}
 		}
 		if t.rounds == 1 {
-			rec, err = t.checkLogContent(ctx, rec, snap, writer)
+			findings, err = t.checkLogContent(ctx, snap, writer)
 			if err != nil {
 				return err
 			}
@@ -156,35 +195,98 @@ func (t *lockedTask) perform(ctx context.Context, rec record.Target, round perfo
 		return r.consumeSavedPlan(ctx)
 	}
 	start := time.Now()
-	outcomes, err := t.performer.Perform(ctx, round)
+	outcomes, err := t.performer.Perform(ctx, input)
 	if err != nil { // the queue manager may have ended or moved
 		t.shared.forgetResponses()
 	}
 	r.Log.Info("plan executed", "run", r.ID, "target", j.target.Name, "policy", j.policy.Name, "task", j.task.Name,
-		"round", t.rounds, "actions", sdk.CountSingles(round.Approved.Actions()), "dur", time.Since(start))
-	return rec, outcomes, err
+		"round", t.rounds, "actions", sdk.CountSingles(input.Approved.Actions()), "dur", time.Since(start))
+	return outcomes, findings, err
+}
+
+// checkLogContent compares the newest extents on disk with their copies before the first action,
+// and returns a finding for a damaged one. If the log has diverged from the copies, it
+// starts a new timeline and stops the run; the next run archives the extents again.
+func (t *lockedTask) checkLogContent(ctx context.Context, snap snapshot.Snapshot, writer connect.Writer) ([]finding.Finding, error) {
+	r := t.runner
+	j := t.result.job
+	difference := r.CompareLog(ctx, writer, j.target, snap)
+	differing := difference.Extents
+	switch {
+	case len(differing) == 0:
+		return nil, nil
+	case difference.Diverged:
+	case len(differing) > 1:
+		return nil, &guard.StopError{Finding: operation.DamageFinding(j.target, differing...)}
+	default: // older extents can still be deleted
+		return []finding.Finding{operation.DamageFinding(j.target, differing...)}, nil
+	}
+	snap.Reverted = true
+	snap.Lineage = snap.Forked
+	t.shared.isReverted = true
+	if err := r.recordSnapshot(ctx, j, snap); err != nil {
+		return nil, err
+	}
+	findings := sidecarFindings(ctx, j, r.writeSidecar(ctx, j, snap, nil))
+	return findings, guard.Stopf(j.target, finding.RecoveryPointWentBack,
+		"the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, "+
+			"or a clone of it uses the store; the next run archives the extents again", strings.Join(differing, " and "))
+}
+
+// readBack observes the log once more, if a round has involved it. That shows whether the deleted
+// segments are gone, and whether the policy's guarantee holds.
+func (t *lockedTask) readBack(ctx context.Context) error {
+	r := t.runner
+	res := t.result
+	j := res.job
+	if j.task.IsCustom() {
+		return nil
+	}
+	if t.rounds > 0 {
+		t.performer.WaitForCommands(ctx)
+	}
+	ctx = context.WithoutCancel(ctx)
+	found, err := t.performer.ReadBack(ctx)
+	if err != nil || found == nil {
+		return err
+	}
+	snap := found.Snapshot
+	res.facts.StillListed = append(res.facts.StillListed, found.StillListed...)
+	if err := r.recordSnapshot(ctx, j, snap); err != nil {
+		return err
+	}
+	res.copies = res.copies.After(snap)
+
+	readBack := account.NewReadBack(j.target, res.facts.Unplanned.Recovery.Guarantee, snap.Inventories)
+	readSpace := func() (disk.Space, error) { return r.LogSpace(ctx, j.target) }
+	noRoom, readiness := restoreroom.Check(j.target.Name, readBack.Readiness, snap, nil, readSpace)
+	readBack.Readiness = readiness
+	readBack.Findings = append(readBack.Findings, noRoom...)
+	res.facts.ReadBack = &readBack
+	return nil
 }
 
 // lastingRefusal is how long the system may refuse to delete a segment without a warning. The next
 // nightly run reaches it, even if it starts early.
 const lastingRefusal = 20 * time.Hour
 
-// reportRefusal returns rec with a finding if the system has kept a segment that is still in use.
-func (t *lockedTask) reportRefusal(ctx context.Context, rec record.Target) record.Target {
-	i := slices.IndexFunc(rec.Actions, func(a record.Action) bool { return a.Kind == sdk.KindDelete && a.Outcome == sdk.Retry })
-	if i < 0 {
-		return rec
+// noteRefusal adds a finding if the system has kept a segment that is still in use. The ledger
+// remembers since when.
+func (t *lockedTask) noteRefusal(ctx context.Context) {
+	segment, evidence, ok := t.result.facts.RefusedDelete()
+	if !ok {
+		return
 	}
-	action := rec.Actions[i]
+	target := t.result.job.target.Name
 	now := t.shared.started
 	var since time.Time
-	err := t.runner.Ledger.UpdateWatch(context.WithoutCancel(ctx), rec.Name, func(watch *record.Watch) {
-		if watch.Refusal.Segment != action.Object {
-			watch.Refusal = record.Refusal{Segment: action.Object, Since: now}
+	err := t.runner.Ledger.UpdateWatch(context.WithoutCancel(ctx), target, func(watch *record.Watch) {
+		if watch.Refusal.Segment != segment {
+			watch.Refusal = record.Refusal{Segment: segment, Since: now}
 		}
 		since = watch.Refusal.Since
 	})
-	f := finding.ForTarget(rec.Name, finding.DeletionRefused, "the system has kept %s: %s", action.Object, action.Evidence).About(action.Object)
+	f := finding.ForTarget(target, finding.DeletionRefused, "the system has kept %s: %s", segment, evidence).About(segment)
 	switch {
 	case err != nil:
 		f.Severity = finding.Warning
@@ -193,160 +295,25 @@ func (t *lockedTask) reportRefusal(ctx context.Context, rec record.Target) recor
 		f.Severity = finding.Warning
 		f.Message += "; first refused at " + since.UTC().Format(time.RFC3339)
 	}
-	rec.Findings = slices.Insert(rec.Findings, 0, f)
-	return rec
+	t.result.addFindings(f)
 }
 
-// readBack verifies, on a last snapshot, that the deleted segments are gone and that the policy's
-// guarantee holds. It runs even if the rounds have ended with roundsErr, which it passes on.
-func (t *lockedTask) readBack(ctx context.Context, res result, roundsErr error) (result, error) {
-	if t.rounds > 0 {
-		t.performer.WaitForCommands(ctx)
-	}
-	res, err := t.readBackLog(context.WithoutCancel(ctx), res)
-	if roundsErr != nil {
-		res.lacksRoom = 0 // it is not tried again
-		return res, roundsErr
-	}
-	return res, err
-}
-
-func (t *lockedTask) readBackLog(ctx context.Context, res result) (result, error) {
+// makeFinalPlan plans once more, and performs nothing. If that fails, no finding counts as resolved.
+func (t *lockedTask) makeFinalPlan(ctx context.Context) {
 	r := t.runner
-	j := t.job
-	found, err := t.performer.ReadBack(ctx)
-	if err != nil || found == nil {
-		return res, err
-	}
-	snap := found.Snapshot
-	if err := r.recordSnapshot(ctx, j, snap); err != nil {
-		return res, err
-	}
-	if res.copies != nil {
-		res.copies.extents = newExtentsOnDisk(snap)
-	}
-	res.record = withReadBack(j.target, res.record, found)
-	reportRoom(&res.record, &res.record.ReadBack.Readiness, snap, nil, func() (disk.Space, error) {
-		return r.LogSpace(ctx, j.target)
-	})
-	return res, nil
-}
-
-// withReadBack returns rec with what the last snapshot shows.
-func withReadBack(target mq.Target, rec record.Target, found *perform.ReadBack) record.Target {
-	snap := found.Snapshot
-	readBack := &record.ReadBack{Observed: observedTime(snap.Inventories...), Deleted: found.Deleted, BytesFreed: found.BytesFreed}
-	readBack.Segments, readBack.Bytes = snap.Totals()
-	rec.ReadBack = readBack
-	for _, id := range found.StillListed {
-		rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.RunStopped, "%s was deleted but is still listed", id))
-	}
-	// A segment that an incomplete list lacks may not be gone.
-	for _, inv := range snap.Inventories {
-		for _, f := range inv.Findings {
-			if f.IsBlockingFault() && !finding.Has(rec.Findings, f.Code) {
-				rec.Findings = slices.Insert(rec.Findings, 0, f.Relabel(target))
-			}
-		}
-	}
-
-	perManager := currentRecoverability(snap.Inventories)
-	readBack.Readiness = worstReadiness(perManager)
-	for i := range perManager { // a member whose recoverability is unknown must not hide one that violates the guarantee
-		member := worstReadiness(perManager[i : i+1])
-		if violation := guaranteeViolation(rec.Recovery.Guarantee, member); violation != "" {
-			readBack.Readiness = member
-			rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.GuaranteeViolated, "%s", violation))
-			break
-		}
-	}
-	return rec
-}
-
-// guaranteeViolation describes the first kind of recovery whose readiness is worse than
-// the policy guarantees, or returns "". A greater recovery.Readiness value is worse.
-func guaranteeViolation(guarantee record.Guarantee, found record.Readiness) string {
-	for _, kind := range []struct {
-		name, guaranteed string
-		found            record.Scenario
-	}{
-		{"restart", guarantee.Restart, found.Restart}, {"media recovery", guarantee.MediaRecovery, found.MediaRecovery},
-		{"restart with a damaged startup object", guarantee.StartupDamage, found.StartupDamage},
-	} {
-		guaranteed := recovery.ParseReadiness(kind.guaranteed)
-		actual := recovery.ParseReadiness(kind.found.State)
-		if guaranteed != recovery.ReadinessUnknown && actual > guaranteed {
-			return fmt.Sprintf("%s: the policy guarantees %q, but it is now %q", kind.name, guaranteed, actual)
-		}
-	}
-	return ""
-}
-
-// reassess plans again after actions that no later round has followed, so that the findings show
-// the state that the apply leaves behind. It ignores the new actions. A healthy target is spared
-// the queries, unless it has tried media images: their outcome must be reported and remembered.
-func (t *lockedTask) reassess(ctx context.Context, res result) result {
-	r := t.runner
+	res := t.result
 	j := res.job
-	rec := res.record
-	isChange := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind != sdk.KindAlert }
-	wasSent := func(a record.Action) bool { return a.Outcome == sdk.Done && a.Kind == sdk.KindCommand }
-	wasTried := func(a record.Action) bool {
-		return a.Kind == sdk.KindCommand && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
-	}
-	mayEnd := func(f finding.Finding) bool {
-		return f.Severity > finding.Info && !f.NeedsApply()
-	}
-	mayBeBetter := slices.ContainsFunc(rec.Findings, mayEnd) && slices.ContainsFunc(rec.Actions, isChange)
-	isNew := func(a record.Action) bool {
-		return !slices.ContainsFunc(j.request.PreviousResults, func(earlier sdk.Result) bool { return earlier.Action == a.ID })
-	}
-	mayBeWorse := j.hasLogDisk() && slices.ContainsFunc(rec.Actions, func(a record.Action) bool { return wasTried(a) && isNew(a) })
-	if !mayBeBetter && !mayBeWorse {
-		return res
-	}
 	j.saved = nil
-	if mayBeWorse || slices.ContainsFunc(rec.Actions, wasSent) {
-		j.request = nextRequest(j.request, rec)
+	if res.facts.HasSentCommand() || res.facts.EndsWithCommand() {
+		j = j.after(res.facts)
 	}
 	proposed, err := r.propose(ctx, j, t.shared)
 	if err != nil {
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
-		return res
+		return
 	}
-	checked := guard.Check(j.guarded(), proposed.Proposal, t.shared.removed)
-	later := r.roundRecord(ctx, j, proposed, checked)
-	if mayBeWorse {
-		res.record.Findings = mergeRounds(rec, later).Findings
-		if space := proposed.Plan.Space; space != nil {
-			res.images = &space.Images
-		}
-		return res
+	res.facts.FinalPlan = new(r.newRound(ctx, j, proposed, j.check(proposed, t.shared)))
+	if space := proposed.Plan.Space; space != nil && res.facts.EndsWithCommand() {
+		res.images = &space.Images
 	}
-
-	hasNewGap := slices.ContainsFunc(later.Gaps(), func(gap finding.Finding) bool { return !slices.Contains(rec.Gaps(), gap) })
-	if rec.NoLog && slices.ContainsFunc(rec.Actions, wasSent) && !hasNewGap {
-		rec.Observed = later.Observed
-		rec.Objects = later.Objects
-		rec.Charts = later.Charts
-		rec.Gauges = later.Gauges
-	}
-	remaining := mergeRounds(rec, later).Findings
-	for i, f := range rec.Findings {
-		remains := func(other finding.Finding) bool {
-			return other.Subject() == f.Subject() && other.Severity > finding.Info
-		}
-		if mayEnd(f) && f.Code != finding.GuaranteeViolated && !slices.ContainsFunc(remaining, remains) { // the read-back has checked the guarantee
-			rec.Findings[i] = resolved(f)
-		}
-	}
-	for _, f := range later.Findings {
-		isUnreported := len(finding.Select(rec.Findings, []finding.Subject{f.Subject()})) == 0
-		if isUnreported && rec.NoLog && f.Severity > finding.Info { // a log has had its read-back
-			rec.Findings = append(rec.Findings, f)
-		}
-	}
-	slices.SortStableFunc(rec.Findings, func(x, y finding.Finding) int { return int(y.Severity) - int(x.Severity) })
-	res.record = rec
-	return res
 }

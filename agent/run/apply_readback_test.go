@@ -9,42 +9,11 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
-
-// Readiness says whether a kind of recovery can start immediately ("immediate"), needs
-// archived segments to be restored first, or is impossible. For each kind of recovery,
-// the readiness found after a run is compared with the one that the policy guarantees. A
-// better or unknown readiness is not a violation.
-func TestGuaranteeViolation(t *testing.T) {
-	const atOnce, restoreFirst, impossible = "immediate", "restore-first", "impossible"
-	tests := []struct {
-		guaranteed, found [3]string // restart, media recovery, damaged startup object
-		want              string
-	}{
-		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, atOnce, atOnce}, ""},
-		{[3]string{atOnce, atOnce, restoreFirst}, [3]string{atOnce, atOnce, atOnce}, ""},
-		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, ""},
-		{[3]string{atOnce, atOnce, atOnce}, [3]string{"unknown", "unknown", "unknown"}, ""},
-		{[3]string{"unknown", "unknown", "unknown"}, [3]string{restoreFirst, impossible, restoreFirst}, ""},
-		{[3]string{atOnce, atOnce, restoreFirst}, [3]string{restoreFirst, atOnce, restoreFirst}, `restart: the policy guarantees "immediate", but it is now "restore-first"`},
-		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, restoreFirst, atOnce}, `media recovery: the policy guarantees "immediate"`},
-		{[3]string{atOnce, atOnce, atOnce}, [3]string{atOnce, atOnce, restoreFirst}, `restart with a damaged startup object: the policy guarantees "immediate"`},
-		{[3]string{restoreFirst, restoreFirst, restoreFirst}, [3]string{restoreFirst, impossible, restoreFirst}, `media recovery: the policy guarantees "restore-first", but it is now "impossible"`},
-	}
-	for _, test := range tests {
-		guarantee := record.Guarantee{Restart: test.guaranteed[0], MediaRecovery: test.guaranteed[1], StartupDamage: test.guaranteed[2]}
-		var found record.Readiness
-		found.Restart.State, found.MediaRecovery.State, found.StartupDamage.State = test.found[0], test.found[1], test.found[2]
-		if got := guaranteeViolation(guarantee, found); (got == "") != (test.want == "") || !strings.HasPrefix(got, test.want) {
-			t.Errorf("guaranteed %v, found %v: %q, want %q", test.guaranteed, test.found, got, test.want)
-		}
-	}
-}
 
 // If a receiver that a restart requires is missing after the run, for any reason, the run
 // reports that the guarantee is violated.

@@ -294,14 +294,14 @@ func TestOpenIntentsOnArchiveLogs(t *testing.T) {
 	fixture := newGroupFixture(t, 0)
 	deleted, migrated, untouched := fixture.archiveLog("QM01", 1, 1), fixture.archiveLog("QM01", 1, 2), fixture.archiveLog("QM01", 2, 1)
 	r := newRunner(fixture.options(connect.Apply, "delete"))
-	before, err := r.jobs()[0].takeSnapshot(t.Context(), r.Env)
+	before, err := r.Snapshot(t.Context(), r.Targets[0], r.jobs()[0].retention())
 	fixture.must(err)
 	fixture.removeDataSet(deleted)
 	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.Submit(t.Context(), mq.Query{Language: mq.TSO, QueueManager: "QM01", Text: "HMIGRATE '" + migrated + "' WAIT"})
 		fixture.must(err)
 	})
-	after, err := r.jobs()[0].takeSnapshot(t.Context(), r.Env)
+	after, err := r.Snapshot(t.Context(), r.Targets[0], r.jobs()[0].retention())
 	fixture.must(err)
 	for _, test := range []struct {
 		kind sdk.Kind

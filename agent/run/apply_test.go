@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/finding"
@@ -201,20 +200,11 @@ func TestConfigChangedDuringRun(t *testing.T) {
 	}
 }
 
-// A later observation ends only the findings that it has looked for.
-func TestLaterRoundKeepsAlarms(t *testing.T) {
-	for _, code := range []finding.Code{finding.OutcomeUnknown, finding.SegmentDamaged, finding.CopyDamaged, finding.CopyMarked, finding.ActionFailed, finding.SidecarNotWritten} {
-		if !hasFinding(mergeRounds(record.Target{Findings: []finding.Finding{{Code: finding.ChainLong}, {}, {Code: code, Object: "name", BlocksDeletion: true}, {}}}, record.Target{}), code) {
-			t.Errorf("%s is lost in the next round", code)
-		}
-	}
-}
-
 // While a job waits for its turn, the others use or free space.
 func TestJobObservesAgainAfterItsTurn(t *testing.T) {
 	r := newRunner(newOneExtentFixture(t, "", false).options(connect.Apply, "saved"))
 	shared := &targetState{responses: querycache.New(nil)}
-	task := &lockedTask{runner: r, job: r.jobs()[0], shared: shared, performer: perform.New(perform.Config{})}
+	task := &lockedTask{runner: r, result: &result{job: r.jobs()[0]}, shared: shared, performer: perform.New(perform.Config{})}
 	if err := task.takeTurn(t.Context()); err != nil {
 		t.Fatal(err)
 	}

@@ -11,6 +11,11 @@
 // The subpackages are:
 //
 //   - guard, which decides what may be performed, and perform, which does it;
+//   - account, which builds the record of a task from its rounds;
+//   - preview, which shows in a dry run what the later rounds of an apply may remove;
+//   - storecheck, copycheck and restoreroom, which check a task's store, the needed copies, and the
+//     room to restore them;
+//   - earlier, which compares a task with its earlier runs, and advice, which answers "plan --need";
 //   - restore and prune, which work on the copies in the stores;
 //   - operation, the code that an apply, a restore and a prune share;
 //   - planfile, the format of saved plans.

@@ -9,7 +9,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -39,15 +38,6 @@ func (r *runner) warnOfEndings(ctx context.Context, target mq.Target, sidecar le
 		results[i].record.Findings = append(results[i].record.Findings, f.About(fmt.Sprintf("%s %d", entries[0].Kind, entries[0].ID)))
 	}
 	return entries
-}
-
-// previewEndings gives a plan that is not recorded the warning that the next run will have.
-func (r *runner) previewEndings(ctx context.Context, target mq.Target, querier mq.Querier, results []result) {
-	if r.isRecorded || r.Ledger == nil {
-		return
-	}
-	sidecar, _ := operation.ReadSidecar(ctx, querier, target.ManagerName()) // the plan reports an error
-	r.warnOfEndings(ctx, target, sidecar, results)
 }
 
 func describeEnding(e ledger.EndedEntry) string {

@@ -14,11 +14,13 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/iotest"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -206,7 +208,7 @@ func TestFailedCallIsNoSuccess(t *testing.T) {
 			s := newOneExtentFixture(t, test.management, !test.noCopy)
 			if test.isDeleted {
 				s.must(os.Remove(s.extentPath(100)))
-				s.clockOffset.Store(int64(2 * maxUnverified))
+				s.clockOffset.Store(int64(2 * 7 * 24 * time.Hour))
 			}
 			s.store = failedStore{s.store.(store.Catalog), fault}
 			s.wrapDialer = func(d connect.Dialer) connect.Dialer { return failedDialer{d, fault} }
@@ -245,7 +247,7 @@ func TestFailedComparisonOfNeededExtent(t *testing.T) {
 			findings := s.apply("saved").Findings
 			return slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Code == want })
 		}
-		s.clockOffset.Store(int64(2 * maxUnverified))
+		s.clockOffset.Store(int64(2 * 7 * 24 * time.Hour))
 		fault := &failedCall{name: call, err: errors.New("injected")}
 		s.store = failedStore{s.store.(store.Catalog), fault}
 		s.wrapDialer = func(d connect.Dialer) connect.Dialer { return failedDialer{d, fault} }
@@ -319,10 +321,11 @@ func TestRetryForRoomReportsFailures(t *testing.T) {
 		s.must(err)
 		lease.StopRenewing()
 		j := job{target: s.target, lease: lease, pluginErr: cause}
-		results = append(results, result{job: j, shared: &targetState{}, lacksRoom: int64(i + 1)})
+		facts := account.Task{Rounds: make([]account.Round, 1)}
+		results = append(results, result{job: j, facts: facts, shared: &targetState{}, lacksRoom: int64(i + 1)})
 	}
 	results[0].record = record.Target{Error: "earlier", Failure: FailedOther}
-	results = append(results, result{record: record.Target{Name: "QM2", ReadBack: &record.ReadBack{BytesFreed: 1}}})
+	results = append(results, result{record: record.Target{Name: "QM2", ReadBack: &record.ReadBack{}, Totals: record.Totals{BytesFreed: 1}}})
 	r.retryForRoom(t.Context(), results)
 	for i, want := range []string{"earlier", "", "EOF", "EOF"} {
 		if got := results[i].record; got.Error != want || (got.Failure == "") != (want == "") {
@@ -471,37 +474,6 @@ type failedPlugin struct{ archiveAdapter }
 
 func (failedPlugin) PlanRanges(context.Context, sdk.Request, mq.Querier, func(string)) (sdk.Plan, error) {
 	return sdk.Plan{}, errors.New("injected")
-}
-
-// A critical finding is resolved only if an action succeeded and the result was observed.
-func TestFindingIsResolvedOnlyWithEvidence(t *testing.T) {
-	g := newGroupFixture(t, 0)
-	r := newRunner(g.options(connect.Apply, "backup"))
-	defer r.stopPlugins()
-	jobs, err := r.prepareJobs(t.Context())
-	g.must(err)
-	for name, change := range map[string]func(*job, *record.Target){
-		"resolved":        func(*job, *record.Target) {},
-		"nothing done":    func(_ *job, rec *record.Target) { rec.Actions = []record.Action{{Outcome: sdk.Failed}} },
-		"not observed":    func(j *job, _ *record.Target) { j.target.Name = "UNKNOWN" },
-		"unknown outcome": func(_ *job, rec *record.Target) { rec.Findings[0].Code = finding.OutcomeUnknown },
-	} {
-		j := jobs[0]
-		rec := r.dryRunner().runJob(t.Context(), j, &targetState{}).record
-		rec.Actions = slices.Repeat([]record.Action{{Outcome: sdk.Done}}, 3)
-		rec.Findings = slices.Insert(rec.Findings, 0, finding.Finding{Severity: finding.Critical})
-		change(&j, &rec)
-		critical := rec.Findings[0]
-		rec.Findings = append(rec.Findings[1:], finding.Finding{Code: finding.LogFull}, critical)
-		rec = (&lockedTask{runner: r, shared: &targetState{}}).reassess(t.Context(), result{job: j, record: rec}).record
-		if slices.Contains(rec.Findings, critical) == (name == "resolved") {
-			t.Errorf("%s: %v", name, rec.Findings)
-		}
-	}
-	earlier := record.Target{Unanswered: []string{"a"}, Findings: []finding.Finding{{Severity: finding.Critical}}}
-	if len(uncheckedFindings(earlier, record.Target{Unanswered: []string{"a", "b"}})) == 0 {
-		t.Error("a query without a response does not count")
-	}
 }
 
 func TestRecheckSurvivesTimeout(t *testing.T) {

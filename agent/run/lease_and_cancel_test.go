@@ -158,7 +158,7 @@ func TestTaskInterruptedBeforeStart(t *testing.T) {
 	if isFirst, err := r.isFirstRun(ctx, r.jobs()[0]); !isFirst && err == nil {
 		t.Error("a failed query counts as an earlier run")
 	}
-	got := r.runJob(ctx, r.jobs()[0], &targetState{}).record
+	got := r.finish(ctx, r.runJob(ctx, r.newResult(r.jobs()[0]), &targetState{})).record
 	if got.Error != errInterrupted.Error() || got.Failure != FailedInterrupted {
 		t.Errorf("error %q of kind %q, want %q", got.Error, got.Failure, errInterrupted)
 	}

@@ -5,11 +5,11 @@ import (
 	"errors"
 	"slices"
 
-	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/restoreroom"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
@@ -32,10 +32,10 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 	}
 	p.Plan.Decision = withSharedSegments(p.Plan.Decision, snap.Inventories)
 	if !j.task.IsCustom() {
-		p.snapshotFindings = r.checkCopies(ctx, j, snap)
+		p.snapshotFindings = r.copyChecker(j).Findings(ctx, snap)
 	}
 	if p.observed == "" { // without it, the run does not count as the first
-		p.observed = observedTime(snap.Inventories...)
+		p.observed = account.ObservedTime(snap.Inventories...)
 	}
 	p.inventories = snap.Inventories
 	p.isWindows = mq.IsWindowsPath(snap.Directory)
@@ -70,9 +70,11 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *query
 
 	p.Snapshot = snap
 	p.snapshotFindings = append(p.snapshotFindings, lossesOfKeptWindow(j, p.Plan, snap)...)
-	p.copies = r.copiesToRead(ctx, j.target, snap, shared)
+	if r.isRecorded {
+		p.copies = r.copyChecker(j).ToRead(ctx, snap, shared.copies)
+	}
 	p.spaceErr = errors.ErrUnsupported
-	if driver, ok := j.driver().(platform.SpaceReader); ok && mayNeedRestore(snap, p.Plan.Actions) {
+	if driver, ok := j.driver().(platform.SpaceReader); ok && restoreroom.NeedsSpace(snap, p.Plan.Actions) {
 		p.space, p.spaceErr = driver.LogSpace(ctx, cache.View(), j.target)
 	}
 	return p, nil
@@ -134,13 +136,6 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	return nil
 }
 
-// takeSnapshot observes the log over a new connection.
-func (j job) takeSnapshot(ctx context.Context, env operation.Env) (snapshot.Snapshot, error) {
-	ctx, cancel := context.WithTimeout(ctx, operation.ObserveTimeout)
-	defer cancel()
-	return env.Snapshot(ctx, j.target, j.retention())
-}
-
 // writeSidecar brings the file beside the log up to date.
 func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot, actions []sdk.Action) error {
 	if snap.NotLocal != "" || !snap.HasSegments() {
@@ -160,23 +155,13 @@ func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot
 	})
 }
 
-// updateSidecar is writeSidecar before a round. Only a lost connection is an error.
-func (t *lockedTask) updateSidecar(ctx context.Context, j job, rec record.Target, snap snapshot.Snapshot, actions []sdk.Action) (record.Target, error) {
-	err := t.runner.writeSidecar(ctx, j, snap, actions)
-	if errors.Is(err, connect.ErrUnreachable) {
-		return rec, err
+// sidecarFindings returns a finding if err, the error of writeSidecar, is a failure. That does not block
+// the plan, because deleting may free the space that the file needs.
+func sidecarFindings(ctx context.Context, j job, err error) []finding.Finding {
+	if err == nil || ctx.Err() != nil {
+		return nil
 	}
-	return withSidecarError(ctx, j, rec, err), nil
-}
-
-// withSidecarError returns rec with a finding if writeSidecar has failed. That does not block the
-// plan, because deleting may free the space that the file needs.
-func withSidecarError(ctx context.Context, j job, rec record.Target, err error) record.Target {
-	if err != nil && ctx.Err() == nil {
-		rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.SidecarNotWritten })
-		rec.Findings = append(rec.Findings, finding.ForTarget(j.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err)))
-	}
-	return rec
+	return []finding.Finding{finding.ForTarget(j.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err))}
 }
 
 func isArchive(a sdk.Action) bool { return a.Kind == sdk.KindArchive }

@@ -7,7 +7,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/copycheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
@@ -29,10 +31,12 @@ type proposal struct {
 	qmid       string                   // under which they are saved
 	canArchive bool                     // see [sdk.Storage]
 
+	storeRoomFindings []finding.Finding // say that the copies of the plan do not fit in the store
+
 	inventories      []recovery.Inventory // as observed, even if the guard must not use them
 	isWindows        bool
 	snapshotFindings []finding.Finding
-	copies           *neededCopies
+	copies           *copycheck.Needed
 	space            disk.Space // of the log's disk, if copies may have to be restored
 	spaceErr         error
 }
@@ -129,12 +133,18 @@ func (r *runner) planWithPlugin(ctx context.Context, j job, files fileScope, cac
 	if err != nil {
 		return proposal{}, err
 	}
-	plan.Findings = append(plan.Findings, r.storeRoomFindings(ctx, j, plan)...)
-	r.storeChecker().retainUncopied(j, &plan)
+	// A dry run estimates whether the copies fit. An apply copies until the store refuses, so that a
+	// wrong estimate stops nothing.
+	var noRoom []finding.Finding
+	if slices.ContainsFunc(plan.Actions, isArchive) && (!r.isApply() || j.copying == perform.StoreFull) {
+		noRoom = r.storeChecker(j).PlanRoomFindings(ctx, plan)
+	}
+	r.storeChecker(j).RetainUncopied(&plan)
 	keepProtectedFiles(j, files, &plan)
 	p := proposal{
-		Proposal: guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},
-		plugin:   plugin,
+		Proposal:          guard.Proposal{Plan: plan, RefusedQueries: view.Refusals()},
+		plugin:            plugin,
+		storeRoomFindings: noRoom,
 	}
 	if !j.guarded().IsOnlyForFiles() { // otherwise they are files that do not exist, which the plugin reports if they matter
 		p.unanswered = view.Unanswered()

@@ -6,12 +6,12 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/preview"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -86,7 +86,9 @@ func (r *runner) withPreview(ctx context.Context, res result, followsMove bool, 
 	if followsMove && len(plan.snapshot.Inventories) == 0 && mayRemoveByOptIn(res.job) {
 		snap, err := r.snapshotWithPromises(ctx, res.job, cache.View()) // from the plugin's responses
 		if err != nil {
-			return r.failedResult(res.job, replaceCancellation(ctx, err))
+			res = r.newResult(res.job)
+			res.fail(replaceCancellation(ctx, err))
+			return res
 		}
 		plan.snapshot = snap
 	}
@@ -94,8 +96,8 @@ func (r *runner) withPreview(ctx context.Context, res result, followsMove bool, 
 	if problems := r.checkStoreForMarks(ctx, res, followsMove); len(problems) > 0 {
 		plan.canArchive = false
 		res.preview = plan.preview(res.job, followsMove, plan.plansAgain)
-		if !finding.Has(res.record.Findings, finding.StoreUnusable) {
-			res.record.Findings = append(res.record.Findings, problems...)
+		if round := res.facts.Rounds[0]; !finding.Has(slices.Concat(round.Findings, round.ActionFindings), finding.StoreUnusable) {
+			res.addFindings(problems...)
 		}
 	}
 	if plan.imagesDependOnRoom() || plan.steps().ArchiveRest.Verdict == space.NoRoom {
@@ -111,7 +113,7 @@ func (r *runner) checkStoreForMarks(ctx context.Context, res result, followsMove
 	if j.task.Store == "" || !res.preview.MediaImages && !followsMove {
 		return nil
 	}
-	findings := r.storeChecker().storeFindings(ctx, j, r.Gate.LocalLogPath(j.target, res.dryPlan.snapshot.Directory))
+	findings := r.storeChecker(j).Findings(ctx, r.Gate.LocalLogPath(j.target, res.dryPlan.snapshot.Directory))
 	if !finding.Has(findings, finding.StoreUnusable) {
 		return nil
 	}
@@ -125,7 +127,7 @@ func (r *runner) checkStoreForMarks(ctx context.Context, res result, followsMove
 }
 
 // followsMove reports whether another job on the target may move the recovery points before the apply of
-// this one. A saved plan goes on only after its own actions.
+// this one. A saved plan continues only after its own actions.
 func followsMove(res result, onTarget []result) bool {
 	if res.dryPlan.isSaved {
 		return false
@@ -159,7 +161,7 @@ func mayRemoveByOptIn(j job) bool {
 	return false
 }
 
-// preview returns what an apply may go on to do.
+// preview returns what an apply may do after the actions of the plan.
 func (p *dryPlan) preview(j job, followsMove, measuresAgain bool) preview.Preview {
 	in := preview.Input{
 		Task: j.guarded(), Snapshot: p.snapshot.Snapshot, Actions: p.Actions, IsSaved: p.isSaved, CanArchive: p.canArchive,
@@ -200,7 +202,7 @@ func (r *runner) recordPreviews(results []result) {
 		if res.previewWithRoom != nil && slices.ContainsFunc(freeing[r.Machines[name]], func(other string) bool { return other != name }) {
 			results[i].preview = *res.previewWithRoom
 		}
-		results[i].record = markSegments(res.record, results[i].preview)
+		results[i].record = account.WithPreview(res.record, results[i].preview)
 	}
 }
 
@@ -209,42 +211,6 @@ func (res result) mayFreeSpace() bool {
 		return a.Outcome == sdk.Planned && (a.Kind == sdk.KindDelete || a.Kind == sdk.KindDeleteFile)
 	}
 	return !res.job.traits().Migrates && (len(res.preview.Marks) > 0 || slices.ContainsFunc(res.record.Actions, deletes))
-}
-
-// markSegments returns rec with the marks and findings of a preview.
-func markSegments(rec record.Target, p preview.Preview) record.Target {
-	rec.Afterwards = p.Afterwards
-	rec.Findings = append(rec.Findings, p.Findings...)
-	if len(p.Marks) == 0 {
-		return rec
-	}
-	removals := make(map[recovery.SegmentID]record.Removal, len(p.Marks))
-	for _, m := range p.Marks {
-		removals[m.ID] = m.Removal
-		rec.Totals.Afterwards.Count(m.Removal, m.Bytes)
-	}
-	for i, s := range rec.Segments {
-		id := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}
-		if s.State != recovery.Absent.String() {
-			rec.Segments[i].Afterwards = removals[id]
-			delete(removals, id)
-		}
-	}
-	// The record has left out the BSDS copies of the logs that the plan keeps.
-	for _, m := range p.Marks {
-		if removals[m.ID] == "" {
-			continue
-		}
-		s := segmentRecord(m.Segment, recovery.KeptWithLog)
-		s.Afterwards = m.Removal
-		end := len(rec.Segments)
-		for end > 0 && rec.Segments[end-1].QueueManager != s.QueueManager {
-			end--
-		}
-		rec.Segments = slices.Insert(rec.Segments, end, s)
-		countSegment(&rec.Totals, m.Segment, recovery.KeptWithLog)
-	}
-	return rec
 }
 
 // prunes reports whether the job's policy has a task that deletes copies of the job's log from a store.

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/earlier"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/policies"
@@ -32,10 +33,10 @@ type runner struct {
 	isRecorded bool // in the ledger
 	isSaving   bool // see [PlanToSave]
 
-	batch       *Batch // Request.Batch, or else one for this run
-	plugins     *runningPlugins
-	savedPlan   *consumption
-	earlierRuns *earlierRuns
+	batch     *Batch // Request.Batch, or else one for this run
+	plugins   *runningPlugins
+	savedPlan *consumption
+	earlier   *earlier.Runs
 
 	// These are for trackCalls in a recorded run.
 	ended     chan struct{}
@@ -48,11 +49,11 @@ func newRunner(opts Options) *runner {
 		batch = new(Batch)
 	}
 	return &runner{
-		Options:     opts,
-		batch:       batch,
-		plugins:     &runningPlugins{byProgram: map[string]*pluginState{}},
-		savedPlan:   new(consumption),
-		earlierRuns: new(earlierRuns),
+		Options:   opts,
+		batch:     batch,
+		plugins:   &runningPlugins{byProgram: map[string]*pluginState{}},
+		savedPlan: new(consumption),
+		earlier:   &earlier.Runs{Ledger: opts.Ledger, Log: opts.Log},
 	}
 }
 
@@ -212,7 +213,7 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 				f.Severity = finding.Info
 			}
 			res.record.Findings = append(res.record.Findings, f)
-			results[i].record = r.warnOfLastingFindings(ctx, res.record, !rec.IsDryRun(res.record))
+			results[i].record = r.earlier.WarnOfLastingFindings(ctx, res.record, !rec.IsDryRun(res.record))
 		}
 		lostAccess := res.record.Failure == FailedLedger || res.shared != nil && res.shared.leaseExpired
 		results[i].record.Abandoned = r.Key != "" && lostAccess && !res.record.Succeeded(rec.IsDryRun(res.record))

@@ -13,10 +13,14 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/copycheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
-	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/restoreroom"
+	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/agent/run/prune"
@@ -121,12 +125,14 @@ func TestEachTaskReportsDamagedCopy(t *testing.T) {
 	s := newOneExtentFixture(t, "", true)
 	s.corruptExtentCopy(100)
 	r := newRunner(s.options(connect.Plan, "saved"))
-	copies := r.StoredCopies(t.Context(), s.target)
-	overdue := &neededCopies{entries: copies}
 	j := r.jobs()[0]
-	results := []result{{}, {job: j, copies: overdue}, {job: j, copies: overdue}, {copies: &neededCopies{}}}
-	copyVerifier{r.Env}.readOverdueCopies(t.Context(), s.target, results)
+	inApply := r.copyChecker(j)
+	inApply.Gate = connect.NewGate(connect.Apply, nil) // it selects all needed copies, however recently they were read
+	overdue := inApply.ToRead(t.Context(), s.takeSnapshot(), r.StoredCopies(t.Context(), s.target))
+	results := []result{{}, {job: j, copies: overdue}, {job: j, copies: overdue}, {copies: &copycheck.Needed{}}}
+	r.readOverdueCopies(t.Context(), results)
 	for i, res := range results {
+		res.record = account.Build(res.facts)
 		if hasFinding(res.record, finding.CopyDamaged) != (res.copies == overdue) {
 			t.Errorf("task %d: %v", i, res.record.Findings)
 		}
@@ -141,7 +147,7 @@ func TestEachStoreReportsUntrustedCopies(t *testing.T) {
 		entry.Copy.Store = name
 		r.Backends[name] = listedStore{entries: []store.Entry{entry, {Copy: entry.Copy, Unauthenticated: true}, {Copy: entry.Copy, Problem: store.ErrAltered}}}
 	}
-	if got := r.checkCopies(t.Context(), job{target: s.target}, s.takeSnapshot()); len(got) != 4 {
+	if got := r.copyChecker(r.jobs()[0]).Findings(t.Context(), s.takeSnapshot()); len(got) != 4 {
 		t.Errorf("got %v, want two findings for each store", got)
 	}
 }
@@ -245,8 +251,8 @@ func TestEachDependencyCounts(t *testing.T) {
 				Inventory: recovery.Inventory{Ordered: true, Segments: []recovery.Segment{{ID: recovery.SegmentID{Name: "older"}}, {ID: segment}}},
 				Verdicts:  []recovery.Verdict{{Kind: recovery.ArchiveDelete}, {Kind: recovery.Delete}},
 			}}
-			r := runner{Options: Options{Env: operation.Env{Stores: map[string]connect.Store{"": {Kind: externalStore}}}}}
-			r.storeChecker().retainUncopied(testJob(), p)
+			r := runner{Options: Options{Env: operation.Env{Stores: map[string]connect.Store{"": {Kind: storecheck.ExternalKind}}}}}
+			r.storeChecker(testJob()).RetainUncopied(p)
 		},
 	} {
 		plan := sdk.Plan{Actions: slices.Clone(actions)}
@@ -360,7 +366,7 @@ func TestEachRecoveryNeedsRoom(t *testing.T) {
 	s.must(os.Remove(s.extentPath(100)))
 	stored := record.Scenario{InStore: 1, First: "S0000100.LOG"}
 	got := record.Readiness{MediaRecovery: stored, StartupDamage: stored}
-	reportRoom(&record.Target{}, &got, s.takeSnapshot(), nil, func() (disk.Space, error) { return disk.Space{Size: 1}, nil })
+	_, got = restoreroom.Check("QM1", got, s.takeSnapshot(), nil, func() (disk.Space, error) { return disk.Space{Size: 1}, nil })
 	if got.MediaRecovery.State != "impossible" || got.StartupDamage.State != "impossible" {
 		t.Errorf("got %+v", got)
 	}
@@ -393,12 +399,11 @@ func TestReadBackOfEachMember(t *testing.T) {
 				g.removeDataSet(name)
 			}
 		}
-		snap, err := job{target: g.target, constraints: []Constraint{{}}}.takeSnapshot(t.Context(), g.options(connect.Apply, "backup").Env)
+		snap, err := g.options(connect.Apply, "backup").Snapshot(t.Context(), g.target, platform.Retention{})
 		g.must(err)
-		rec := record.Target{Recovery: record.Recovery{Guarantee: record.Guarantee{MediaRecovery: "immediate"}}}
-		rec = withReadBack(g.target, rec, &perform.ReadBack{Snapshot: snap})
-		if !hasFinding(rec, finding.GuaranteeViolated) {
-			t.Errorf("%s has lost its logs: %+v", member, rec.ReadBack)
+		got := account.NewReadBack(g.target, record.Guarantee{MediaRecovery: "immediate"}, snap.Inventories)
+		if !finding.Has(got.Findings, finding.GuaranteeViolated) {
+			t.Errorf("%s has lost its logs: %+v", member, got)
 		}
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
@@ -54,8 +54,8 @@ func (o Options) describeStorage(ctx context.Context, j job, watch record.Watch)
 
 	settings := o.Stores[j.task.Store]
 	logPath := o.Gate.LocalLogPath(j.target, watch.Disks.Of(disk.Log).Name)
-	request.CanArchive = j.copying == perform.CopiesWork && settings.Kind != externalStore &&
-		!finding.Has(o.storeChecker().storeFindings(ctx, j, logPath), finding.StoreUnusable)
+	request.CanArchive = j.copying == perform.CopiesWork && !o.storeChecker(j).IsExternal() &&
+		!finding.Has(o.storeChecker(j).Findings(ctx, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
 	// A simulated disk does not count the files of a store.
 	if local, ok := o.Backends[j.task.Store].(store.Local); ok && logPath != "" && !slices.Contains(o.Simulated, j.target.Name) {
@@ -98,15 +98,6 @@ func atLeastUntilNextRun(wait time.Duration, watch record.Watch) time.Duration {
 	return max(wait, gap)
 }
 
-// lastWatch returns the zero value if there is none. The estimates are then only rougher.
-func (j job) lastWatch(ctx context.Context, l *ledger.Ledger) record.Watch {
-	if l == nil {
-		return record.Watch{}
-	}
-	watch, _ := l.Watch(ctx, j.target.Name) // the check of the ledger reports damage
-	return watch
-}
-
 // watchForPlan returns the watch from which a job's plan takes the growth of the log disk. A manual apply
 // has just measured the disk (see watchBeforeApply), and may record images because of what that shows. A
 // manual dry run therefore adds the same measurement, without storing it.
@@ -114,7 +105,7 @@ func (r *runner) watchForPlan(ctx context.Context, j job, cache *querycache.Cach
 	if !j.hasLogDisk() {
 		return record.Watch{}
 	}
-	watch := j.lastWatch(ctx, r.Ledger)
+	watch := r.LastWatch(ctx, j.target.Name)
 	if r.isApply() || r.Key != "" || watch.Growth.Start.IsZero() || j.target.IsTranscript {
 		return watch
 	}
@@ -217,7 +208,7 @@ func (t *lockedTask) takeTurn(ctx context.Context) error {
 	if err := t.performer.Disconnect(); err != nil {
 		return err
 	}
-	name := t.job.target.Name
+	name := t.result.job.target.Name
 	turn, err := t.runner.WaitForTurn(ctx, t.runner.Machines[name], name)
 	if err != nil {
 		return err
@@ -252,44 +243,29 @@ func (r *runner) retryForRoom(ctx context.Context, results []result) {
 	}
 	slices.SortStableFunc(waiting, func(a, b int) int { return cmp.Compare(results[a].lacksRoom, results[b].lacksRoom) })
 	for _, i := range waiting {
-		earlier := results[i]
-		name := earlier.job.target.Name
+		name := results[i].job.target.Name
 		hasFreed := func(other result) bool {
 			t := other.record
-			return t.Name != name && r.Machines[t.Name] == r.Machines[name] && t.ReadBack != nil && t.ReadBack.BytesFreed > 0
+			return t.Name != name && r.Machines[t.Name] == r.Machines[name] && t.ReadBack != nil && t.Totals.BytesFreed > 0
 		}
 		if ctx.Err() != nil || !slices.ContainsFunc(results, hasFreed) {
 			continue
 		}
-		j := earlier.job
-		j.request = nextRequest(j.request, earlier.record)
-		earlier.shared.forgetResponses()
-		jobCtx, done := r.trackCalls(ctx, j.target)
-		later := r.applyJob(jobCtx, j, earlier.shared)
-		done()
-		switch {
-		case later.record.Failure == FailedLocked: // another run looks after the target
-		case len(later.record.Segments) == 0 && len(later.record.Actions) == 0: // the log could not be read
-			results[i].record.Error = later.record.Error
-			results[i].record.Failure = later.record.Failure
-			results[i].record.Findings = slices.Concat(later.record.Findings, earlier.record.Findings)
-		default:
-			later.record.ReadBack = mergeReadBacks(earlier.record.ReadBack, later.record.ReadBack)
-			later.record = mergeRounds(earlier.record, later.record)
+		if later := r.continueJob(ctx, results[i]); later.record.Failure != FailedLocked { // otherwise another run looks after the target
 			results[i] = later
 		}
 	}
+	for i := range results {
+		results[i].facts = account.Task{}
+	}
 }
 
-func mergeReadBacks(earlier, later *record.ReadBack) *record.ReadBack {
-	if earlier == nil {
-		return later
-	}
-	if later == nil {
-		return earlier
-	}
-	merged := *later
-	merged.Deleted += earlier.Deleted
-	merged.BytesFreed += earlier.BytesFreed
-	return &merged
+// continueJob adds further rounds to a finished apply, and makes its record anew.
+func (r *runner) continueJob(ctx context.Context, res result) result {
+	ctx, done := r.trackCalls(ctx, res.job.target)
+	defer done()
+	res.shared.forgetResponses()
+	res.job = res.job.after(res.facts)
+	res.facts = res.facts.Continued()
+	return r.finish(ctx, r.applyJob(ctx, res, res.shared))
 }

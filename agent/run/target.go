@@ -1,6 +1,7 @@
 package run
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -11,7 +12,10 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/copycheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -62,7 +66,9 @@ func (r *runner) runJobs(ctx context.Context, jobs []job) []result {
 		return results
 	}
 	for i, res := range results {
-		results[i] = r.releaseEarly(ctx, res)
+		if res.released == nil {
+			results[i].released = r.releaseEarly(ctx, res.job, res.record)
+		}
 	}
 	results = append(results, r.runPostponed(ctx, jobs)...)
 	slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
@@ -116,8 +122,8 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 		for i, res := range results {
 			res.record.Error = mq.Shorten(res.record.Error)
 			res.record.Findings = finding.Limit(res.record.Findings)
-			if res.job.isUrgent() {
-				res = r.releaseEarly(ctx, res)
+			if res.job.isUrgent() && res.released == nil {
+				res.released = r.releaseEarly(ctx, res.job, res.record)
 			}
 			all[t.from+i] = res
 		}
@@ -177,32 +183,41 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	}
 	target := jobs[0].target
 	results := make([]result, len(jobs))
+	var disks disk.List
+	var sidecar ledger.Sidecar
 	err := errIfNoUsablePlugin(jobs)
 	if err == nil {
 		err = r.envFor(jobs...).Observe(ctx, target, func(cache *querycache.Cache) error {
-			shared := &targetState{dryRun: cache}
-			r.planJobs(ctx, jobs, shared, results)
+			r.planJobs(ctx, jobs, &targetState{dryRun: cache}, results)
 			r.previewJobs(ctx, results, cache)
-			var disks disk.List
-			if r.RecordLogSpace && !r.isRecorded && slices.ContainsFunc(results, result.reportsDisks) { // a recorded run ends with a watch
+			if r.isRecorded { // it has adopted the sidecar, and ends with a watch
+				return nil
+			}
+			if r.RecordLogSpace && slices.ContainsFunc(results, func(res result) bool { return res.facts.Error == "" && res.job.task.UsesStrategy() }) {
 				disks = watcher{r.Options}.measureDisks(ctx, jobs[0], cache)
 			}
-			recordDisks(results, disks, r.isRecorded)
-			referToOptions(results, disks.Of(disk.Log))
-			r.previewEndings(ctx, target, cache.Source(), results)
+			if r.Ledger != nil {
+				sidecar, _ = operation.ReadSidecar(ctx, cache.Source(), target.ManagerName()) // the plan reports an error
+			}
 			return nil
 		})
 	}
 	if err != nil {
 		for i, j := range jobs {
-			cause := j.pluginErr
-			if cause == nil {
-				cause = replaceCancellation(ctx, err)
-			}
-			results[i] = r.failedResult(j, cause)
+			results[i] = r.failedResult(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
 		}
+		return results
 	}
-	copyVerifier{r.Env}.readOverdueCopies(ctx, target, results)
+
+	r.readOverdueCopies(ctx, results)
+	for i, res := range results {
+		results[i] = r.finish(ctx, res)
+	}
+	recordDisks(results, disks, r.isRecorded)
+	referToOptions(results, disks.Of(disk.Log))
+	if !r.isRecorded && r.Ledger != nil { // the warning that the next run will have
+		r.warnOfEndings(ctx, target, sidecar, results)
+	}
 	return results
 }
 
@@ -231,7 +246,7 @@ func (r *runner) planJobs(ctx context.Context, jobs []job, shared *targetState, 
 		}
 		forEachParallel(limit, groups, func(group []int) {
 			for _, i := range group {
-				results[i] = r.runJob(ctx, jobs[i], shared)
+				results[i] = r.runJob(ctx, r.newResult(jobs[i]), shared)
 			}
 		})
 	}
@@ -260,7 +275,6 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	}
 	target := jobs[0].target
 	shared := &targetState{}
-	verifier := copyVerifier{r.Env}
 	var listErr error
 	if !jobs[0].traits().Migrates && slices.ContainsFunc(jobs, func(j job) bool { return !j.task.IsForFiles() && !j.task.IsCustom() }) {
 		var err error
@@ -269,13 +283,13 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 			r.Log.Warn("cannot read the clock", "target", target.Name, "err", err)
 		}
 		shared.copies, listErr = r.ListCopies(ctx, target, "")
-		verifier.recheckDamagedCopies(ctx, shared.copies)
+		r.copyChecker(jobs[0]).RecheckDamaged(ctx, shared.copies)
 	}
 
 	results := r.applyInOrder(ctx, jobs, shared)
 	shared.forgetResponses()
 
-	findings := verifier.verifyNeededCopies(ctx, results, shared.started)
+	findings := r.verifyNeededCopies(ctx, results, shared.started)
 	if err := r.UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil {
 		findings = append(findings, finding.ForTarget(target.Name, finding.CopyMarked, "a retirement has marked its documents for deletion: %v", err))
 	}
@@ -283,11 +297,12 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 		f := finding.ForTarget(target.Name, finding.NotChecked, "copies can be neither verified nor pruned: %v", listErr)
 		findings = append(findings, f.About(finding.Copies).WithRemedy("Move old files out of that directory; see docs/guides/stores.md#limits."))
 	}
-	hasLog := slices.ContainsFunc(results, func(res result) bool { return !res.record.NoLog })
+	hasLog := slices.ContainsFunc(results, func(res result) bool { return res.facts.HasLog() })
 	for i, res := range results {
-		if len(findings) > 0 && (!res.record.NoLog || !hasLog) {
-			results[i].record = verifier.withFailedVerification(ctx, res.job, res.record, findings)
+		if len(findings) > 0 && (res.facts.HasLog() || !hasLog) {
+			res.facts.Verification = r.copyChecker(res.job).AfterFailedVerification(ctx, findings)
 		}
+		results[i] = r.finish(ctx, res)
 	}
 	return results
 }
@@ -300,7 +315,9 @@ func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetSta
 	for _, j := range jobs {
 		switch {
 		case j.isUrgent():
-			results = append(results, r.releaseEarly(ctx, r.applyJob(ctx, j, shared)))
+			res := r.applyJob(ctx, r.newResult(j), shared)
+			res.released = r.releaseEarly(ctx, j, account.Build(res.facts))
+			results = append(results, res)
 		case j.guarded().IsOnlyForFiles():
 			forFiles = append(forFiles, j)
 		default:
@@ -308,7 +325,7 @@ func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetSta
 		}
 	}
 	for _, j := range slices.Concat(forLog, forFiles) {
-		results = append(results, r.applyJob(ctx, j, shared))
+		results = append(results, r.applyJob(ctx, r.newResult(j), shared))
 	}
 	return results
 }
@@ -316,35 +333,67 @@ func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetSta
 // isUrgent reports whether the job must not wait for a clean-up; see [operation.TargetLease].
 func (j job) isUrgent() bool { return operation.TargetLease(j.target, j.task) == operation.CommandTask }
 
-// releaseEarly releases the lease of a job that has ended, because its task may be due
-// again while this run works on others. A scheduled run has no other task.
-func (r *runner) releaseEarly(ctx context.Context, res result) result {
-	j := res.job
-	if j.lease == nil || r.Key != "" || res.released != nil {
-		return res
+// releaseEarly releases the lease of a job that has ended with rec, because its task may be due again
+// while this run works on others. It returns nil if the job keeps its lease. A scheduled run has no other task.
+func (r *runner) releaseEarly(ctx context.Context, j job, rec record.Target) *record.Released {
+	if j.lease == nil || r.Key != "" {
+		return nil
 	}
 	seq, err := r.Ledger.LastSeq(ctx)
 	if err != nil { // the lease then keeps the results in order
-		return res
+		return nil
 	}
-	res.released = &record.Released{Target: j.target.Name, Task: j.name(), Seq: seq, Time: r.Now().Format(time.RFC3339)}
+	released := &record.Released{Target: j.target.Name, Task: j.name(), Seq: seq, Time: r.Now().Format(time.RFC3339)}
 	if slices.Contains(r.Simulated, j.target.Name) {
 		if now, err := r.AgentTime(ctx, j.target); err == nil {
-			res.released.SimulatedTime = now.Format(time.RFC3339)
+			released.SimulatedTime = now.Format(time.RFC3339)
 		}
 	}
-	r.ReleaseLease(ctx, j.lease, taskOutcome(res.record, !r.isApply() || !j.mayApply()))
-	return res
+	r.ReleaseLease(ctx, j.lease, taskOutcome(rec, !r.isApply() || !j.mayApply()))
+	return released
 }
 
 // applyJob runs a job of an apply for as long as the job's own lease lasts.
-func (r *runner) applyJob(ctx context.Context, j job, shared *targetState) result {
-	ctx, stop := j.lease.Context(ctx)
+func (r *runner) applyJob(ctx context.Context, res result, shared *targetState) result {
+	ctx, stop := res.job.lease.Context(ctx)
 	defer stop()
 	defer shared.documents.Release()
-	res := r.runJob(ctx, j, shared)
 	res.shared = shared
-	return res
+	return r.runJob(ctx, res, shared)
+}
+
+func (r *runner) copyChecker(j job) copycheck.Checker {
+	return copycheck.Checker{Env: r.Env, Task: j.guarded(), Retention: j.retentionWithKeptWindow()}
+}
+
+// verifyNeededCopies verifies the copies that the last job with a log has found to be needed.
+func (r *runner) verifyNeededCopies(ctx context.Context, results []result, now time.Time) []finding.Finding {
+	for _, res := range slices.Backward(results) {
+		if res.copies != nil {
+			mayCompare := res.hadLease // a first run is a dry run, and so opens no writer
+			return r.copyChecker(res.job).Verify(ctx, res.copies, mayCompare, now)
+		}
+	}
+	return nil
+}
+
+// readOverdueCopies reads the copies that the dry runs on a target have found overdue. Their tasks need
+// the same copies, so these are read once.
+func (r *runner) readOverdueCopies(ctx context.Context, results []result) {
+	most := slices.MaxFunc(results, func(a, b result) int { return a.copies.Count() - b.copies.Count() })
+	if most.copies.Count() == 0 {
+		return
+	}
+	failures := r.copyChecker(most.job).ReadOverdue(ctx, most.copies)
+	for i, res := range results {
+		switch {
+		case res.copies.Count() == 0:
+		case len(failures.Findings) == 0:
+			results[i].copiesRead = ctx.Err() == nil
+		default:
+			results[i].facts.Verification = r.copyChecker(res.job).AfterReadFailures(res.copies, failures)
+		}
+	}
 }
 
 // targetState is what the jobs of one run share on one target. It needs no lock: the jobs of an

@@ -2,17 +2,10 @@ package run
 
 import (
 	"context"
-	"errors"
-	"slices"
-	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
-	"github.com/mqhk/mqhk/agent/run/internal/preview"
-	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -22,160 +15,146 @@ import (
 // (up to three times), record media images, and delete again.
 const maxRounds = 6
 
-// runTask takes one job through all its steps. A dry run leaves out those that need the lease. The
-// result is valid with an error too, and shows what was done until then.
-func (r *runner) runTask(ctx context.Context, j job, shared *targetState) (res result, err error) {
-	res = result{job: j, record: r.newTargetRecord(j)}
-	if j.pluginErr != nil {
-		return res, j.pluginErr
+// runTask takes a job through all its steps, and adds what happens to the facts of res. The record is
+// made later, from those facts alone; see package account.
+func (r *runner) runTask(ctx context.Context, res *result, shared *targetState) error {
+	if res.job.pluginErr != nil {
+		return res.job.pluginErr
 	}
-	firstRun, err := r.firstRunFindings(ctx, j)
+	firstRun, err := r.firstRunFindings(ctx, res.job)
 	if err != nil {
-		return res, err
+		return err
+	}
+	if !r.isApply() || len(firstRun) > 0 {
+		return r.planTask(ctx, res, shared, firstRun)
+	}
+	return r.applyTask(ctx, res, shared)
+}
+
+// planTask makes a dry run, which is one round without its actions. firstRun says why an apply is only
+// a dry run, if it is.
+func (r *runner) planTask(ctx context.Context, res *result, shared *targetState, firstRun []finding.Finding) error {
+	j := res.job
+
+	// Observe and plan: the plugin queries the target through the agent, which makes its own
+	// snapshot of the same responses.
+	proposed, err := r.propose(ctx, j, shared)
+	if err != nil {
+		return err
 	}
 
-	var apply *lockedTask // nil in a dry run
-	if r.isApply() && len(firstRun) == 0 {
-		// Lease: no other run may change the target, and a new hold, note or restore cancels ctx.
-		ctx, apply, err = r.lockTask(ctx, j, shared)
-		if err != nil {
-			return res, err
-		}
-		defer func() { res, err = apply.unlock(ctx, res, err) }()
+	// Guard: a pure function decides what may be performed.
+	checked := j.check(proposed, shared).Block(firstRun...)
 
-		// Reconcile: observe what became of the actions that an earlier run left open.
-		res.record.Findings, err = apply.reconcile(ctx)
-		if err != nil {
-			return res, err
-		}
+	res.notePlan(j, proposed)
+	res.facts.Rounds = append(res.facts.Rounds, r.newRound(ctx, j, proposed, checked))
+	if !checked.IsBlocked() {
+		res.dryPlan = r.newDryPlan(j, proposed, checked)
+	}
+	if r.isSaving {
+		res.saved = savedTask(j, pluginRecord(j.task.Plugin, proposed.plugin), checked, res.facts.Unplanned)
+	}
+	return nil
+}
+
+// applyTask plans and performs rounds until the job is done, and then looks at the result.
+func (r *runner) applyTask(ctx context.Context, res *result, shared *targetState) (err error) {
+	// Lease: no other run may change the target, and a new hold, note or restore cancels ctx.
+	ctx, task, err := r.lockTask(ctx, res, shared)
+	if err != nil {
+		return err
+	}
+	defer func() { err = task.unlock(ctx, err) }()
+
+	// Reconcile: observe what became of the actions that an earlier run left open.
+	if err := task.reconcile(ctx); err != nil {
+		return err
 	}
 
-	var rounds []roundActions
-	hasActedLast := false // no plan has seen the effect of the last actions
+	roundsErr := task.performRounds(ctx)
+
+	// Read back: observe the log once more, also after an error, so that the record shows what is true now.
+	readBackErr := task.readBack(ctx)
+	task.noteRefusal(ctx)
+	if roundsErr != nil {
+		res.lacksRoom = 0 // it is not tried again
+		return roundsErr
+	}
+	if readBackErr != nil {
+		return readBackErr
+	}
+
+	// Only another plan can show whether the last actions have resolved a warning.
+	if res.facts.NeedsFinalPlan(res.job.hasLogDisk()) {
+		task.makeFinalPlan(ctx)
+	}
+	return nil
+}
+
+// performRounds adds rounds to the facts until the plugin asks for no more.
+func (t *lockedTask) performRounds(ctx context.Context) error {
+	res := t.result
+	j := res.job
 	for {
-		// Observe and plan: the plugin queries the target through the agent, which makes its own
-		// snapshot of the same responses.
-		var proposed proposal
-		proposed, err = r.propose(ctx, j, shared)
+		// Observe, plan and guard, as in a dry run.
+		proposed, checked, err := t.planRound(ctx, j)
 		if err != nil {
-			break
+			return err
 		}
-
-		// Guard: a pure function decides what may be performed.
-		checked := deferNewerLog(j, guard.Check(j.guarded(), proposed.Proposal, shared.removed))
-		checked = checked.Block(firstRun...)
-		if apply != nil {
-			checked = checked.Block(r.configFindings(j)...)
-		}
-
-		// A step that needs much disk space waits for the other queue managers on the machine.
-		if apply != nil && apply.needsTurn(checked) {
-			if !mayDeleteBeforeTurn(j, checked) {
-				err = apply.takeTurn(ctx)
-				if err != nil {
-					break
-				}
-				continue // they may have used or freed space
-			}
-			checked = checked.LeadingDeletes()
-		}
-		res = r.withPlan(ctx, res, j, proposed, checked)
-		if apply != nil && !j.task.IsCustom() {
-			res.record, err = apply.updateSidecar(ctx, j, res.record, proposed.Snapshot, checked.Plan.Actions)
-		}
-		round := newRoundActions(checked)
+		res.notePlan(j, proposed)
+		res.lacksRoom = lackingRoom(j, checked)
 		wantsMore := checked.Plan.Replan // a later use of checked would keep every segment in memory
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		hasActedLast = apply != nil && err == nil && len(checked.Approved.Actions()) > 0
-		if hasActedLast {
-			res.record, round.outcomes, err = apply.performRound(ctx, res.record, j, proposed, checked)
+		round, err := t.performRound(ctx, j, proposed, checked)
+		res.facts.Rounds = append(res.facts.Rounds, round)
+		if err != nil {
+			return err
 		}
-		rounds = append(rounds, round)
 
-		if err != nil || !hasActedLast || j.endsWithSavedActions() || apply.rounds == maxRounds {
-			break
+		copying := t.performer.Copying()
+		hasFilledStore := copying > j.copying && copying == perform.StoreFull // the next plan reports what is left
+		mayContinue := round.Outcomes != nil && !j.endsWithSavedActions() && t.rounds < maxRounds
+		if !mayContinue || !wantsMore && !hasFilledStore || res.facts.WouldRepeatAction(copying) {
+			return nil
 		}
-		next, ok := r.nextRound(j, rounds, wantsMore, apply.performer.Copying())
-		if !ok {
-			break
-		}
-		j = next
+		j.copying = max(j.copying, copying)
+		j = j.after(res.facts)
 	}
-
-	// Read back: observe the target once more, so that the record shows what is true now.
-	if apply != nil && !j.task.IsCustom() {
-		res, err = apply.readBack(ctx, res, err)
-	}
-
-	// Record: the record lists every action, whether or not it was performed.
-	res.record = r.withActions(j, res.record, rounds)
-	if apply != nil {
-		res.record = apply.reportRefusal(ctx, res.record)
-	}
-	if err == nil && hasActedLast {
-		res = apply.reassess(ctx, res)
-	}
-	res.record = r.compareWithEarlierApplies(ctx, res.record, apply != nil)
-	return res, err
 }
 
-// result is what a job has found and done.
-type result struct {
-	job       job // with the request of its last plan
-	record    record.Target
-	isPlanned bool // the record has a plan
-	isBlocked bool // none of the actions of the last plan may run
-
-	// These fields are for the steps of the run that follow its jobs.
-	saved       *planfile.Task    // if the run saves its plan
-	copies      *neededCopies     // nil if the job has not observed a log with stores
-	images      *sdk.ImageHistory // what the plans have learned about media images
-	lacksRoom   int64             // the bytes that a step of the last plan needs, if it did not fit
-	shared      *targetState      // set in an apply
-	copiesRead  bool              // a dry run has read all needed copies
-	released    *record.Released  // see releaseEarly
-	lockedUntil time.Time         // when the lease of another run on the target expires
-
-	// These fields are for the preview of a dry run.
-	dryPlan         *dryPlan
-	preview         preview.Preview
-	previewWithRoom *preview.Preview // if the job lacks room, and another target frees some
-}
-
-// runJob is runTask with the error as part of the record.
-func (r *runner) runJob(ctx context.Context, j job, shared *targetState) result {
-	res, err := r.runTask(ctx, j, shared)
-	if err == nil {
-		return res
-	}
-	rec := &res.record
-	stop, isStop := errors.AsType[*guard.StopError](err)
-	switch {
-	case isStop:
-		if !slices.Contains(rec.Findings, stop.Finding) {
-			rec.Findings = slices.Insert(rec.Findings, 0, stop.Finding)
+// planRound returns the next plan of an apply, as the guard has checked it. A step that needs much disk
+// space waits for the other queue managers on the machine, but the deletes before it do not.
+func (t *lockedTask) planRound(ctx context.Context, j job) (proposal, guard.Result, error) {
+	for {
+		proposed, err := t.runner.propose(ctx, j, t.shared)
+		if err != nil {
+			return proposal{}, guard.Result{}, err
 		}
-	case !res.isPlanned:
-		return r.failedResult(j, replaceCancellation(ctx, err))
-	case operation.IsLeaseLost(ctx):
-		rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(j.target.Name, finding.RunStopped, "%v", context.Cause(ctx)))
-	case ctx.Err() == nil: // otherwise the whole run counts as interrupted
-		rec.Error = err.Error()
-		rec.Failure = failureKind(err)
+		checked := j.check(proposed, t.shared).Block(t.runner.configFindings(j)...)
+		if !t.needsTurn(checked) {
+			return proposed, checked, nil
+		}
+		if mayDeleteBeforeTurn(j, checked) {
+			return proposed, checked.LeadingDeletes(), nil
+		}
+		// The others may use or free space meanwhile, so the job then plans again.
+		if err := t.takeTurn(ctx); err != nil {
+			return proposal{}, guard.Result{}, err
+		}
 	}
-	return res
 }
 
-// failedResult returns the result of a job that could not be planned.
-func (r *runner) failedResult(j job, err error) result {
-	res := result{job: j, record: r.newTargetRecord(j)}
-	res.record.Error = err.Error()
-	res.record.Failure = failureKind(err)
-	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
-		res.lockedUntil = held.Until
-	}
-	return res
+// check has the guard check a proposal of the job.
+func (j job) check(p proposal, shared *targetState) guard.Result {
+	return deferNewerLog(j, guard.Check(j.guarded(), p.Proposal, shared.removed))
+}
+
+// after returns the job for the plan that follows the rounds so far. Its request has their results.
+func (j job) after(facts account.Task) job {
+	j.request.Round++
+	j.request.PreviousResults = facts.Results(j.copying)
+	return j
 }
 
 // isFirstRun reports whether an apply of the job would only be a dry run.
@@ -184,7 +163,7 @@ func (r *runner) isFirstRun(ctx context.Context, j job) (bool, error) {
 		return true, nil
 	}
 	if _, ok := j.task.Script(); ok {
-		return r.isNewScript(ctx, j)
+		return r.earlier.IsNewScript(ctx, r.newTargetRecord(j))
 	}
 	// A run of one plugin must not count as the dry run of another that is due at the same time.
 	// Where nothing is deleted without an opt-in, it may, so that backups start at once.
@@ -212,7 +191,7 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	}
 	r.ReleaseLease(ctx, j.targetLease, Planned) // a dry run keeps no restore waiting
 	if _, ok := j.task.Script(); ok {
-		return []finding.Finding{r.newScriptFinding(ctx, j)}, nil
+		return []finding.Finding{r.earlier.NewScriptFinding(ctx, r.newTargetRecord(j))}, nil
 	}
 	subject := "this target"
 	if isKnown, _ := r.Ledger.HasObserved(ctx, j.target.Name); isKnown {
@@ -232,39 +211,4 @@ func (r *runner) configFindings(j job) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(j.target.Name, finding.RunStopped, "%v", err)}
 	}
 	return nil
-}
-
-// nextRound returns the job for another round, if one is needed. After an action on a segment has
-// not succeeded there is none, because it would repeat that action. The exception is a copy: the
-// work that needs none is planned again, and replaces what the last round has skipped.
-func (r *runner) nextRound(j job, rounds []roundActions, wantsMore bool, copying perform.Copying) (job, bool) {
-	endsCopies := copying > j.copying
-	needsFinding := endsCopies && copying == perform.StoreFull // the next plan shows what is left
-	if !wantsMore && !needsFinding {
-		return j, false
-	}
-	isUnfinished := func(a record.Action) bool {
-		isReplaced := endsCopies && (a.Kind == sdk.KindArchive || a.Outcome == sdk.Skipped)
-		return guard.IsSegmentAction(a.Kind) && a.Outcome != sdk.Done && !isReplaced
-	}
-	last := &rounds[len(rounds)-1]
-	if slices.ContainsFunc(r.withRoundActions(j, record.Target{}, *last).Actions, isUnfinished) {
-		return j, false
-	}
-	last.omitsSkipped = endsCopies
-	j.copying = max(j.copying, copying)
-	j.request = nextRequest(j.request, r.withActions(j, record.Target{}, rounds))
-	return j, true
-}
-
-// nextRequest returns the plugin's request for the round after those in rec.
-func nextRequest(request sdk.Request, rec record.Target) sdk.Request {
-	request.Round++
-	request.PreviousResults = make([]sdk.Result, len(rec.Actions))
-	for i, a := range rec.Actions {
-		request.PreviousResults[i] = sdk.Result{
-			Action: a.ID, State: a.Outcome, Evidence: a.Evidence, ExitCode: a.ExitCode, Unconfirmed: a.Unconfirmed, Rollback: a.Rollback,
-		}
-	}
-	return request
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -138,17 +139,12 @@ func (j job) isAboutBindingWindow(f finding.Finding) bool {
 
 // withWindowRemedy returns the findings about deferred segments. If a window in mode plan keeps
 // them, it adds where to shorten that window, and what that would free.
-func (j job) withWindowRemedy(deferred []finding.Finding, segments []record.Segment) []finding.Finding {
+func (j job) withWindowRemedy(deferred []finding.Finding, round account.Round) []finding.Finding {
 	i := slices.IndexFunc(deferred, j.isAboutBindingWindow)
 	if i < 0 {
 		return deferred
 	}
-	var bytes int64
-	for _, s := range segments {
-		if s.Reason == string(finding.OtherPolicyKeeps) {
-			bytes += s.Bytes
-		}
-	}
+	bytes := round.BytesWithReason(string(finding.OtherPolicyKeeps))
 	gain := "them"
 	if bytes > 0 {
 		gain = "up to " + humanize.Bytes(bytes)
@@ -229,4 +225,19 @@ func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
 	}
 	w := recovery.WindowOf(snap.Inventories, j.task.RetentionRule())
 	return &record.Window{Seconds: int64(j.window().Seconds()), UsableSince: format(w.UsableSince), HoldsFrom: format(w.HoldsFrom)}
+}
+
+// shortenedWindows returns the changes that leave no window longer than length.
+func (j job) shortenedWindows(length time.Duration) []record.TaskChange {
+	var changes []record.TaskChange
+	for _, w := range j.windows {
+		change := record.TaskChange{Policy: w.Policy.Name, Task: w.Task.Name, File: w.Policy.At.File}
+		for _, name := range w.settingsAbove(length) {
+			change.Settings = append(change.Settings, fmt.Sprintf("%s = %q", name, humanize.Duration(length)))
+		}
+		if len(change.Settings) > 0 {
+			changes = append(changes, change)
+		}
+	}
+	return changes
 }

@@ -7,9 +7,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/guard"
-	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -119,28 +116,11 @@ func (r *runner) renewPromise(ctx context.Context, j job, inventories []recovery
 	})
 }
 
-// performRound performs the approved actions. The promises of other hosts learn of the removals
-// before, because this process may be killed, and again afterwards, because a run of such a host
-// may have seen the log complete meanwhile.
-func (t *lockedTask) performRound(ctx context.Context, rec record.Target, j job, p proposal, checked guard.Result) (record.Target, perform.Outcomes, error) {
-	r := t.runner
-	if !r.Ledger.IsShared() { // there are no other hosts, so the snapshot need not stay in memory
-		return t.perform(ctx, rec, r.newRound(ctx, j, p, checked))
-	}
-	inventories := p.Snapshot.Inventories
-	actions := checked.Approved.Actions()
-	if err := r.recordRemovals(ctx, j, inventories, actions); err != nil {
-		return rec, nil, err
-	}
-	rec, outcomes, err := t.perform(ctx, rec, r.newRound(ctx, j, p, checked))
-	if err != nil {
-		return rec, outcomes, err
-	}
-	return rec, outcomes, r.recordRemovals(ctx, j, inventories, actions)
-}
-
 // recordRemovals tells the promises of other hosts which log the actions take from them.
 func (r *runner) recordRemovals(ctx context.Context, j job, inventories []recovery.Inventory, actions []sdk.Action) error {
+	if len(inventories) == 0 {
+		return nil
+	}
 	locationOf := map[string]string{}
 	for _, s := range r.StoreAccess {
 		locationOf[s.Name] = s.Location

@@ -67,12 +67,10 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 	}
 	needed := make(map[string]bool)
 	for _, t := range last.tasks {
-		deleted := deletedSegments(t)
 		for _, s := range t.Segments {
 			verdict := recovery.ParseVerdictKind(s.Verdict)
 			wasAbsent := verdict == recovery.Archived || verdict == recovery.Lost || s.Reason == string(finding.StoreUnreadable) && s.State == recovery.Absent.String()
-			wasMoved := deleted[s.Name] && (s.Reason == "in-store" || s.Reason == "needed-save-first")
-			if name := fullName(s); (wasAbsent || wasMoved) && !last.pruned[name] {
+			if name := fullName(s); (wasAbsent || s.CopyIsNeeded) && !last.pruned[name] {
 				needed[name] = true
 			}
 		}
@@ -82,17 +80,6 @@ func neededCopies(ctx context.Context, l *ledger.Ledger, target string) (map[str
 
 func fullName(s record.Segment) string {
 	return recovery.SegmentID{Library: s.Library, Name: s.Name}.String()
-}
-
-// deletedSegments returns names without the directory or library.
-func deletedSegments(t record.Target) map[string]bool {
-	deleted := make(map[string]bool)
-	for _, a := range t.Actions {
-		if a.Kind == sdk.KindDelete && a.Outcome == sdk.Done {
-			deleted[a.Object[strings.LastIndexAny(a.Object, `/\`)+1:]] = true
-		}
-	}
-	return deleted
 }
 
 // promisedCopies is like neededCopies, but has exactly the segments that make RECOVERABLE "no" if
@@ -113,11 +100,10 @@ func promisedCopies(ctx context.Context, l *ledger.Ledger, target string) ([]str
 				starts = append(starts, point.Segment)
 			}
 		}
-		deleted := deletedSegments(t)
 		isNeeded := false
 		for _, s := range t.Segments {
 			isNeeded = isNeeded || slices.Contains(starts, s.Name)
-			isOffSystem := deleted[s.Name] || s.State == recovery.Absent.String() // the verdict depends on the run's policy
+			isOffSystem := s.Result.IsRemoval() || s.State == recovery.Absent.String() // the verdict depends on the run's policy
 			if name := fullName(s); isNeeded && isOffSystem && s.Name != recovery.UnknownName && !last.restored[name] && !last.pruned[name] {
 				promised = append(promised, name)
 			}

@@ -61,6 +61,7 @@ type targetSummary struct {
 	LastRun          time.Time      `json:"last_run,omitzero"`
 	SimulatedLastRun time.Time      `json:"-"`
 	LogBytes         int64          `json:"log_bytes"`
+	MigratedBytes    int64          `json:"log_migrated_bytes,omitzero"`
 	Disk             *logDisk       `json:"disk,omitempty"`
 	Holds            []service.Hold `json:"holds"` // only active ones; nil if they could not be read
 }
@@ -81,6 +82,7 @@ func summarize(t *fleet.Target) targetSummary {
 		s.SimulatedLastRun = task.LastRun.SimulatedAt
 		if task.Measurements.LogBytes != 0 {
 			s.LogBytes = task.Measurements.LogBytes
+			s.MigratedBytes = task.Measurements.MigratedBytes
 		}
 	}
 	return s

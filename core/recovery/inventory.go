@@ -96,9 +96,18 @@ type Segment struct {
 	To          Position  `json:"to,omitzero"`    // last log entry
 	Bytes       int64     `json:"bytes,omitzero"` // size on the system; 0 when unknown or absent
 	State       State     `json:"state"`
+	Migrated    bool      `json:"migrated,omitzero"`    // z/OS: DFSMShsm has moved it off the disks; Bytes is its size after a recall
 	Opened      string    `json:"opened,omitzero"`      // time of the first entry on the system's clock; for display only
 	Fingerprint string    `json:"fingerprint,omitzero"` // attributes such as size and inode, which must be unchanged at deletion
 	Pin         string    `json:"pin,omitzero"`         // why the platform still needs it, such as a lagging remote journal; usually empty
+}
+
+// BytesOnDisk returns the space that deleting the segment would free.
+func (s Segment) BytesOnDisk() int64 {
+	if s.Migrated {
+		return 0
+	}
+	return s.Bytes
 }
 
 // RangeKind is the purpose of a [RequiredRange].

@@ -15,10 +15,11 @@ import (
 
 // Measurements are the values that a run observed.
 type Measurements struct {
-	LogBytes    int64       `json:"log_bytes"`    // size of the log segments on the system after the run
-	LogSegments int         `json:"log_segments"` // 0 if the task does not manage the log
-	LogSpace    *disk.Space `json:"log_space,omitempty"`
-	Readings    []Reading   `json:"-"` // see MarshalJSON
+	LogBytes      int64       `json:"log_bytes"`                   // size of the log segments on the system after the run
+	LogSegments   int         `json:"log_segments"`                // 0 if the task does not manage the log
+	MigratedBytes int64       `json:"log_migrated_bytes,omitzero"` // z/OS archive logs that have been migrated; they are not in LogBytes
+	LogSpace      *disk.Space `json:"log_space,omitempty"`
+	Readings      []Reading   `json:"-"` // see MarshalJSON
 }
 
 // Reading holds the values of one of a plugin's metrics, by the name of the object.
@@ -40,7 +41,7 @@ func (m Measurements) MarshalJSON() ([]byte, error) {
 	readings := map[string]any{}
 	for _, r := range m.Readings {
 		switch key := cmp.Or(r.Metric.StatusKey, r.Metric.Name); {
-		case key == "log_bytes" || key == "log_segments" || key == "log_space":
+		case key == "log_bytes" || key == "log_segments" || key == "log_migrated_bytes" || key == "log_space":
 		case len(r.Times) > 0:
 			readings[key] = r.Times
 		case len(r.ByOwner) > 0:
@@ -61,7 +62,7 @@ func (m Measurements) MarshalJSON() ([]byte, error) {
 }
 
 func newMeasurements(t record.Target, observed time.Time) Measurements {
-	m := Measurements{LogSpace: t.LogSpace}
+	m := Measurements{LogSpace: t.LogSpace, MigratedBytes: t.Totals.BytesMigrated}
 	m.LogBytes, m.LogSegments = t.LogSize()
 	for _, g := range t.Gauges {
 		if g.Metric.Name == "" {

@@ -99,10 +99,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.inPlannedStop = t.IsInPlannedStop()
 	r.isAbandoned = t.Abandoned
 	r.backups = backupsOf(t, r.evidenceAt)
-	_, r.BytesFreed = t.CountFiles(sdk.KindDeleteFile, sdk.Done)
-	if t.ReadBack != nil {
-		r.BytesFreed += t.ReadBack.BytesFreed
-	}
+	r.BytesFreed = t.BytesFreed()
 	for _, f := range r.observation.Findings {
 		r.Findings = append(r.Findings, Finding{Target: t.Name, Task: r.Task, Run: r.ID, Finding: f.Finding})
 	}

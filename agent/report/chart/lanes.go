@@ -76,9 +76,19 @@ var removalStyles = map[record.Removal]Style{
 	record.RemoveByMQ:    {"afterwards", "MQ may remove it afterwards"},
 }
 
-// styleOf returns the style of a segment's mark, or else that of its verdict.
+var resultStyles = map[record.Result]Style{
+	record.Deleted:            {"delete", "deleted"},
+	record.ArchivedAndDeleted: {"archive-delete", "archived and deleted"},
+	record.Archived:           {"archive", "archived and kept"},
+	record.Migrated:           {"archive", "migrated"},
+	record.RemovedByMQ:        {"delete", "removed by MQ"},
+	record.NotDeleted:         {"defer", "not deleted"},
+	record.ResultUnknown:      {"other", "outcome unknown"},
+}
+
+// styleOf returns the style of a segment's result or mark, or else that of its verdict.
 func styleOf(s record.Segment) Style {
-	return cmp.Or(removalStyles[s.Afterwards], verdictStyles[recovery.ParseVerdictKind(s.Verdict)], otherStyle)
+	return cmp.Or(resultStyles[s.Result], removalStyles[s.Afterwards], verdictStyles[recovery.ParseVerdictKind(s.Verdict)], otherStyle)
 }
 
 // Log is the segments of one queue manager with the verdicts of one plan, oldest first.

@@ -67,6 +67,16 @@ type Env struct {
 	ShowProgress progress.Func                                       // may be nil
 }
 
+// LastWatch returns the last watch of a target, or the zero value if there is none. It is for estimates,
+// which are then only rougher.
+func (e Env) LastWatch(ctx context.Context, target string) record.Watch {
+	if e.Ledger == nil {
+		return record.Watch{}
+	}
+	watch, _ := e.Ledger.Watch(ctx, target) // the check of the ledger reports damage
+	return watch
+}
+
 // AgentTime returns the time by which holds expire, grace periods end and verifications
 // age. It is the time on this machine or, for a simulated target, the estate's. It is
 // never the target's own clock, which can jump.

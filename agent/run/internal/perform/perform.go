@@ -409,10 +409,7 @@ func (p *Performer) canReconcile(ctx context.Context, intent ledger.OpenIntent) 
 // ReadBack is the log after the last round.
 type ReadBack struct {
 	Snapshot snapshot.Snapshot
-	// Deleted and BytesFreed count the deleted segments that are gone.
-	Deleted    int
-	BytesFreed int64
-	// StillListed are the others.
+	// StillListed are the deleted segments that are not gone.
 	StillListed []recovery.SegmentID
 }
 
@@ -425,16 +422,13 @@ func (p *Performer) ReadBack(ctx context.Context) (*ReadBack, error) {
 	if err != nil {
 		return nil, err
 	}
-	result := &ReadBack{Snapshot: snap, BytesFreed: p.segments.bytesDeleted}
+	result := &ReadBack{Snapshot: snap}
 	for _, action := range p.segments.deleted {
 		for id, fingerprint := range action.Segments() {
 			// With another fingerprint, the listed segment is a new one of the same name.
 			if listed, ok := snap.Segment(id); ok && listed.Fingerprint == fingerprint {
 				result.StillListed = append(result.StillListed, id)
-				result.BytesFreed -= listed.Bytes
-				continue
 			}
-			result.Deleted++
 		}
 	}
 	return result, nil

@@ -187,9 +187,8 @@ func TestReadBackIgnoresReusedName(t *testing.T) {
 	first := f.log.Inventories[0].Segments[0]
 	for fingerprint, want := range map[string]int{first.Fingerprint: 0, first.Fingerprint + " and again": 1} {
 		f.segments.deleted = []sdk.Action{{Segment: first.ID, Fingerprint: fingerprint}}
-		f.segments.bytesDeleted = first.Bytes
 		got, err := f.ReadBack(t.Context())
-		if err != nil || got.Deleted != want || got.BytesFreed != int64(want)*first.Bytes || len(got.StillListed) != 1-want {
+		if err != nil || len(got.StillListed) != 1-want {
 			t.Errorf("fingerprint %q: got %+v, %v", fingerprint, got, err)
 		}
 	}

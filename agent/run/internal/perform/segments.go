@@ -27,13 +27,12 @@ import (
 // segments deletes, archives, migrates and marks segments.
 type segments struct {
 	*target
-	verifiedAt   map[recovery.SegmentID]time.Time // see [guard.Progress]
-	deleted      []sdk.Action                     // the deletes of all rounds that are done
-	bytesDeleted int64
-	copying      Copying
-	jobSize      int           // see resizeJobs
-	jobOverhead  time.Duration // likewise
-	stopReason   string        // why the task deletes nothing more; empty if it continues
+	verifiedAt  map[recovery.SegmentID]time.Time // see [guard.Progress]
+	deleted     []sdk.Action                     // the deletes of all rounds that are done
+	copying     Copying
+	jobSize     int           // see resizeJobs
+	jobOverhead time.Duration // likewise
+	stopReason  string        // why the task deletes nothing more; empty if it continues
 }
 
 func newSegments(t *target) *segments {
@@ -331,7 +330,6 @@ func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, remova
 // confirmDeleted counts a segment as deleted, and returns the result of its action.
 func (s *segments) confirmDeleted(r guard.Removal, evidence string) Result {
 	s.Removed.Count(r.Segment)
-	s.bytesDeleted += r.Bytes
 	return Result{Result: sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}}
 }
 

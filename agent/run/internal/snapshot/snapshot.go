@@ -176,15 +176,6 @@ func (snap Snapshot) VerifiedCopy(id recovery.SegmentID) (recovery.Copy, bool) {
 	return recovery.Copy{}, false
 }
 
-// Totals returns the number and size of the segments on the system.
-func (snap Snapshot) Totals() (count int, bytes int64) {
-	for s := range snap.Present() {
-		count++
-		bytes += s.Bytes
-	}
-	return count, bytes
-}
-
 // Baseline is what identifies the log of a snapshot, for [Discontinuity]. Its size does not
 // depend on the length of the log.
 type Baseline struct {

@@ -185,8 +185,9 @@ func formatApplyCounts(counts history.ActionCounts, totals record.Totals) string
 	}
 	segments := counts.PlannedDeletes - counts.PlannedFiles
 	add(segments, fmt.Sprintf("%d of %d deleted", counts.DeletedSegments(), segments))
+	add(totals.RemovedByMQ, fmt.Sprintf("%d removed by MQ", totals.RemovedByMQ))
 	add(counts.DeletedFiles, humanize.Count(counts.DeletedFiles, "other file")+" deleted")
-	add(counts.Archived+totals.Archive, fmt.Sprintf("%d archived", counts.Archived))
+	add(counts.Archived, fmt.Sprintf("%d archived", counts.Archived))
 	add(counts.Released, fmt.Sprintf("%d released to MQ", counts.Released))
 	if counts.BytesFreed > 0 {
 		parts = append(parts, humanize.Bytes(counts.BytesFreed)+" freed")
@@ -196,7 +197,8 @@ func formatApplyCounts(counts history.ActionCounts, totals record.Totals) string
 		parts = append(parts, formatCommands(verb, counts.Commands[verb]))
 	}
 	add(counts.Incomplete, humanize.Count(counts.Incomplete, "action")+" not done")
-	add(totals.Defer, fmt.Sprintf("%d deferred", totals.Defer))
+	deferred := totals.Defer - totals.NotDeleted
+	add(deferred, fmt.Sprintf("%d deferred", deferred))
 	add(totals.Lost, fmt.Sprintf("%d LOST", totals.Lost))
 	return cmp.Or(strings.Join(parts, ", "), "no changes")
 }

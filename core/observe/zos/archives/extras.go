@@ -328,6 +328,7 @@ func (log *Log) addExtraSegments() {
 			From:        recovery.AfterLog,
 			To:          recovery.AfterLog,
 			State:       recovery.BSDSCopy,
+			Migrated:    extra.Migrated,
 			Fingerprint: string(appendCatalogFingerprint([]byte("no RBA"), extra.Entry)),
 		}
 		if !extra.name.IsBSDSCopy {

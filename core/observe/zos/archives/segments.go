@@ -330,6 +330,7 @@ func (l *memberLog) addArchive(archive *archiveLog) {
 	if archive.catalogEntry != nil {
 		dataSet.Tape = archive.catalogEntry.OnTape()
 		dataSet.Migrated = archive.catalogEntry.Migrated()
+		s.Migrated = dataSet.Migrated && s.State != recovery.Absent
 		dataSet.Expires = archive.catalogEntry.Expiration
 	}
 	l.segments = append(l.segments, s)

@@ -134,11 +134,7 @@ func describeRun(record record.Record) string {
 	}
 	totals := history.CountActions(record)
 	noun := mq.Platform(t.Platform).SegmentNoun()
-	kept := t.Totals.Segments
-	// ReadBack holds the totals that were observed after the actions.
-	if t.ReadBack != nil {
-		kept = t.ReadBack.Segments
-	}
+	_, kept := t.LogSize()
 	switch {
 	case totals.DeletedSegments() == 0:
 		return "nothing is eligible for deletion yet"
@@ -153,7 +149,7 @@ func describeRun(record record.Record) string {
 
 func countDeletedLogs(t record.Target) (count int) {
 	for _, s := range t.Segments {
-		if s.Verdict == recovery.Delete.String() && s.State != recovery.BSDSCopy.String() {
+		if s.Result.IsDeleted() && s.State != recovery.BSDSCopy.String() {
 			count++
 		}
 	}

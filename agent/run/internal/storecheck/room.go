@@ -1,4 +1,4 @@
-package run
+package storecheck
 
 import (
 	"context"
@@ -17,17 +17,17 @@ import (
 // bestCompression is the factor that a dry run hopes for until a store has a compressed copy.
 const bestCompression = 1000
 
-// storeRoom is the file system of a job's store, and what the copies of a plan must leave free.
+// storeRoom is the file system of a task's store, and what the copies of a plan must leave free.
 type storeRoom struct {
 	disk.Space
 	backend store.Local
 	reserve int64
 }
 
-// measureStore returns false if the store has no known limit.
-func (sc storeChecker) measureStore(ctx context.Context, j job, plan sdk.Plan) (storeRoom, bool) {
-	backend, ok := sc.Backends[j.task.Store].(store.Local)
-	if !ok || j.traits().Migrates {
+// measure returns false if the store has no known limit.
+func (c Checker) measure(ctx context.Context, plan sdk.Plan) (storeRoom, bool) {
+	backend, ok := c.Backends[c.Task.Store].(store.Local)
+	if !ok || c.migrates() {
 		return storeRoom{}, false
 	}
 	measured, err := backend.Space(ctx)
@@ -37,7 +37,7 @@ func (sc storeChecker) measureStore(ctx context.Context, j job, plan sdk.Plan) (
 	room := storeRoom{Space: measured.Space, backend: backend, reserve: store.Reserve(measured.Space)}
 	switch {
 	case plan.Space == nil || plan.Space.Disk.Staging != space.StoreOnDisk:
-		if sc.isSharedDisk(ctx, j, measured) {
+		if c.isSharedDisk(ctx, measured) {
 			room.reserve = store.SharedReserve(measured.Space)
 		}
 	case plan.Space.Decision.Archive.Segments > 0: // they fit, and the deletes that follow return the space
@@ -51,8 +51,8 @@ func (sc storeChecker) measureStore(ctx context.Context, j job, plan sdk.Plan) (
 }
 
 // isSharedDisk reports whether the queue manager or the state directory also uses a store's disk.
-func (sc storeChecker) isSharedDisk(ctx context.Context, j job, ofStore disk.Disk) bool {
-	return slices.ContainsFunc(j.lastWatch(ctx, sc.Ledger).Disks, func(d disk.Disk) bool {
+func (c Checker) isSharedDisk(ctx context.Context, ofStore disk.Disk) bool {
+	return slices.ContainsFunc(c.LastWatch(ctx, c.Task.Target.Name).Disks, func(d disk.Disk) bool {
 		return !d.HasOnlyStores() && d.FileSystem == ofStore.FileSystem
 	})
 }
@@ -70,38 +70,40 @@ func copiesUnneededLog(plan sdk.Plan) bool {
 	return false
 }
 
-// storeRoomFindings says what would make room, if the copies of a plan do not fit in the store. A
-// dry run estimates that. An apply copies until the store refuses, so a wrong estimate stops nothing.
-func (r *runner) storeRoomFindings(ctx context.Context, j job, plan sdk.Plan) []finding.Finding {
-	if r.isApply() && j.copying != perform.StoreFull || !slices.ContainsFunc(plan.Actions, isArchive) {
-		return nil
-	}
+// PlanRoomFindings says what would make room, if the copies of a plan do not fit in the store.
+func (c Checker) PlanRoomFindings(ctx context.Context, plan sdk.Plan) []finding.Finding {
 	count, bytes := plannedCopies(plan)
-	return r.storeChecker().checkStoreRoom(ctx, j, plan, count, bytes)
+	return c.RoomFindings(ctx, plan, count, bytes)
 }
 
-// checkStoreRoom returns a finding if the store lacks room for count segments of this total size.
-func (sc storeChecker) checkStoreRoom(ctx context.Context, j job, plan sdk.Plan, count int, bytes int64) []finding.Finding {
-	isFull := j.copying == perform.StoreFull
-	room, ok := sc.measureStore(ctx, j, plan)
+// Reserve returns the bytes that the copies of a plan must leave free in the store.
+func (c Checker) Reserve(ctx context.Context, plan sdk.Plan) int64 {
+	room, _ := c.measure(ctx, plan)
+	return room.reserve
+}
+
+// RoomFindings returns a finding if the store lacks room for count segments of this total size.
+func (c Checker) RoomFindings(ctx context.Context, plan sdk.Plan, count int, bytes int64) []finding.Finding {
+	isFull := c.Copying == perform.StoreFull
+	room, ok := c.measure(ctx, plan)
 	if !ok {
 		return nil
 	}
 	available := room.Free - room.reserve
 	isKnown := true
 	if bytes > available { // the estimate lists the store
-		bytes, isKnown = room.backend.EstimateSize(ctx, j.target.ManagerName(), bytes)
+		bytes, isKnown = room.backend.EstimateSize(ctx, c.Task.Target.ManagerName(), bytes)
 	}
 	mayFit := bytes <= available || !isKnown && bytes/bestCompression <= available
 	if mayFit && !isFull {
 		return nil
 	}
-	f := finding.ForTarget(j.target.Name, finding.StoreUnusable, "store %s lacks room for %s (about %s): its file system has %s free, and mqhk leaves the last %s",
-		j.task.Store, j.target.Platform.CountSegments(count), humanize.BytesUp(bytes), humanize.Bytes(room.Free), humanize.Bytes(room.reserve))
+	f := finding.ForTarget(c.Task.Target.Name, finding.StoreUnusable, "store %s lacks room for %s (about %s): its file system has %s free, and mqhk leaves the last %s",
+		c.Task.Store, c.Task.Target.Platform.CountSegments(count), humanize.BytesUp(bytes), humanize.Bytes(room.Free), humanize.Bytes(room.reserve))
 	if isFull {
 		f = f.WithSeverity(finding.Critical)
 	}
-	return []finding.Finding{f.About(j.task.Store).WithRemedy("Enlarge the file system of %s by at least %s, or run `mqhk archive prune {target} --apply`, "+
+	return []finding.Finding{f.About(c.Task.Store).WithRemedy("Enlarge the file system of %s by at least %s, or run `mqhk archive prune {target} --apply`, "+
 		"which deletes unneeded copies after the store's grace_period. Then run `mqhk run --target {target}`. See docs/disk-full.md#a-store-is-full.",
 		room.backend.Path(), humanize.BytesUp(max(bytes-available, bytes/int64(count))))}
 }
@@ -110,7 +112,7 @@ func (sc storeChecker) checkStoreRoom(ctx context.Context, j job, plan sdk.Plan,
 func plannedCopies(plan sdk.Plan) (count int, bytes int64) {
 	index := plan.Decision.Index()
 	for _, a := range plan.Actions {
-		if !isArchive(a) {
+		if a.Kind != sdk.KindArchive {
 			continue
 		}
 		count++

@@ -1,8 +1,11 @@
-package run
+// Package earlier compares the record of a task with the earlier runs of that task. Some warnings are
+// justified only by a series of applies, such as that about a backlog that grows from week to week.
+package earlier
 
 import (
 	"context"
 	"iter"
+	"log/slog"
 	"maps"
 	"slices"
 	"sync"
@@ -27,20 +30,21 @@ const (
 	maxBacklogApplies = 7 * 24 * 60
 )
 
-// compareWithEarlierApplies returns rec with the warnings that only a series of applies can justify.
-func (r *runner) compareWithEarlierApplies(ctx context.Context, rec record.Target, isApply bool) record.Target {
+// Compare returns rec with the warnings that only a series of applies can justify. isApply is false
+// for a dry run, and for an apply that has been one.
+func (r *Runs) Compare(ctx context.Context, rec record.Target, isApply bool) record.Target {
 	if r.Ledger == nil {
 		return rec
 	}
 	if isApply {
 		rec = r.warnOfGrowingBacklog(ctx, rec)
 	}
-	return r.warnOfLastingFindings(ctx, rec, isApply)
+	return r.WarnOfLastingFindings(ctx, rec, isApply)
 }
 
-// warnOfLastingFindings returns rec with those findings as warnings that have lasted. If the
+// WarnOfLastingFindings returns rec with those findings as warnings that have lasted. If the
 // earlier runs cannot be read, all have.
-func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, isApply bool) record.Target {
+func (r *Runs) WarnOfLastingFindings(ctx context.Context, rec record.Target, isApply bool) record.Target {
 	missing := map[int]int{} // the number of applies that are still to be found, by index of the finding
 	for i, f := range rec.Findings {
 		if f.Severity == finding.Info && f.Code.Has(finding.WarnsIfLasting) {
@@ -53,7 +57,7 @@ func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, i
 	if len(missing) == 0 {
 		return rec
 	}
-	for earlier, err := range r.earlierRuns.latest(ctx, r.Ledger, rec, searchedApplies) {
+	for earlier, err := range r.latest(ctx, rec, searchedApplies) {
 		for i := range missing {
 			f := &rec.Findings[i]
 			if slices.Contains(earlier.lasting, f.Subject()) {
@@ -73,7 +77,7 @@ func (r *runner) warnOfLastingFindings(ctx context.Context, rec record.Target, i
 
 // warnOfGrowingBacklog returns the record of an apply with a warning for each queue manager whose log
 // grows faster than a limit lets the task delete it.
-func (r *runner) warnOfGrowingBacklog(ctx context.Context, rec record.Target) record.Target {
+func (r *Runs) warnOfGrowingBacklog(ctx context.Context, rec record.Target) record.Target {
 	now := summarizeTask(rec)
 	for _, manager := range slices.Sorted(maps.Keys(now.backlog)) {
 		then, ok := r.applyOfLastWeek(ctx, rec, now.observed, manager)
@@ -95,10 +99,10 @@ func (r *runner) warnOfGrowingBacklog(ctx context.Context, rec record.Target) re
 
 // applyOfLastWeek returns the apply with which the backlog of a queue manager is compared. There is
 // none if the backlog has ended since then, or if it may have grown only because many applies were hindered.
-func (r *runner) applyOfLastWeek(ctx context.Context, rec record.Target, now time.Time, manager string) (taskSummary, bool) {
+func (r *Runs) applyOfLastWeek(ctx context.Context, rec record.Target, now time.Time, manager string) (taskSummary, bool) {
 	limited := 1
 	hindered := 0
-	for earlier, err := range r.earlierRuns.latest(ctx, r.Ledger, rec, maxBacklogApplies) {
+	for earlier, err := range r.latest(ctx, rec, maxBacklogApplies) {
 		switch {
 		case err != nil:
 			r.Log.Warn("cannot compare the backlog with that of earlier applies", "target", rec.Name, "err", err)
@@ -159,9 +163,12 @@ func summarizeTask(t record.Target) taskSummary {
 	return summary
 }
 
-// earlierRuns reads each earlier run only once, because a run can have thousands of targets.
+// Runs are the runs in a ledger. Each is read only once, because a run can have thousands of targets.
 // It is safe for concurrent use.
-type earlierRuns struct {
+type Runs struct {
+	Ledger *ledger.Ledger // may be nil
+	Log    *slog.Logger
+
 	mu    sync.Mutex
 	byRun map[int64]map[taskOnTarget]taskSummary // by row of the audit log
 }
@@ -169,16 +176,16 @@ type earlierRuns struct {
 type taskOnTarget struct{ target, policy, task string }
 
 // latest yields the applies of a task among up to limit runs, newest first. It ends after an error.
-func (e *earlierRuns) latest(ctx context.Context, l *ledger.Ledger, task record.Target, limit int) iter.Seq2[taskSummary, error] {
+func (r *Runs) latest(ctx context.Context, task record.Target, limit int) iter.Seq2[taskSummary, error] {
 	ctx = context.WithoutCancel(ctx) // an interrupted run must not end a warning
 	return func(yield func(taskSummary, error) bool) {
-		seqs, err := l.LatestApplies(ctx, task, limit)
+		seqs, err := r.Ledger.LatestApplies(ctx, task, limit)
 		if err != nil {
 			yield(taskSummary{}, err)
 			return
 		}
 		for _, seq := range seqs {
-			summaries, err := e.read(ctx, l, seq)
+			summaries, err := r.read(ctx, seq)
 			if err != nil {
 				yield(taskSummary{}, err)
 				return
@@ -191,13 +198,13 @@ func (e *earlierRuns) latest(ctx context.Context, l *ledger.Ledger, task record.
 	}
 }
 
-func (e *earlierRuns) read(ctx context.Context, l *ledger.Ledger, seq int64) (map[taskOnTarget]taskSummary, error) {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if summaries, ok := e.byRun[seq]; ok {
+func (r *Runs) read(ctx context.Context, seq int64) (map[taskOnTarget]taskSummary, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if summaries, ok := r.byRun[seq]; ok {
 		return summaries, nil
 	}
-	rec, err := l.RunAt(ctx, seq)
+	rec, err := r.Ledger.RunAt(ctx, seq)
 	if err != nil {
 		return nil, err
 	}
@@ -207,9 +214,9 @@ func (e *earlierRuns) read(ctx context.Context, l *ledger.Ledger, seq int64) (ma
 		summary.isApply = !rec.IsDryRun(t)
 		summaries[taskOnTarget{t.Name, t.Policy, t.Task}] = summary
 	}
-	if e.byRun == nil {
-		e.byRun = map[int64]map[taskOnTarget]taskSummary{}
+	if r.byRun == nil {
+		r.byRun = map[int64]map[taskOnTarget]taskSummary{}
 	}
-	e.byRun[seq] = summaries
+	r.byRun[seq] = summaries
 	return summaries, nil
 }

@@ -1,4 +1,6 @@
-package run
+// Package restoreroom checks whether the log that is only in a store would fit on the log's disk again.
+// A recovery that needs such log cannot start until it has been restored.
+package restoreroom
 
 import (
 	"slices"
@@ -11,43 +13,45 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// reportRoom adds a finding to rec if, after the actions, a restore of the needed copies
-// would be refused for lack of space, or would nearly fill the disk. In recoverability, it
-// marks the recoveries that a refusal prevents. It calls readSpace only if copies are needed.
-func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snapshot.Snapshot, actions []sdk.Action, readSpace func() (disk.Space, error)) {
-	rec.Findings = slices.DeleteFunc(rec.Findings, func(f finding.Finding) bool { return f.Code == finding.NoRoomToRestore })
+// Check returns a finding if, after the actions, a restore of the needed copies would be refused for
+// lack of space, or would nearly fill the disk. It also returns readiness with the recoveries that a
+// refusal prevents as impossible. It calls readSpace only if copies are needed.
+func Check(target string, readiness record.Readiness, snap snapshot.Snapshot, actions []sdk.Action,
+	readSpace func() (disk.Space, error),
+) ([]finding.Finding, record.Readiness) {
 	if len(snap.Inventories) != 1 {
-		return
+		return nil, readiness
 	}
 	stored := newStoredLog(snap, actions)
 	all := stored.neededSizes()
 	promised := stored.sizesFrom(stored.isPromised)
 	if len(all)+len(promised) == 0 {
-		return
+		return nil, readiness
 	}
 	space, err := readSpace()
 	if err != nil {
-		return // a restore goes ahead if the space is unknown
+		return nil, readiness // a restore goes ahead if the space is unknown
 	}
 	space.Free += stored.freed
+	var findings []finding.Finding
 	warning, err := snap.CheckRoom(space, all)
 	if warning != "" {
-		f := finding.ForTarget(rec.Name, finding.NoRoomToRestore, "the needed log can be restored from the store, but %s", warning)
-		rec.Findings = append(rec.Findings, f.WithSeverity(finding.Warning))
+		f := finding.ForTarget(target, finding.NoRoomToRestore, "the needed log can be restored from the store, but %s", warning)
+		findings = append(findings, f.WithSeverity(finding.Warning))
 	}
 	if err == nil {
 		const queueBytes = 0 // the queue files are still on the disk
 		if err := snap.CheckRoomToRollForward(space, promised, snapshot.RestartSegments, queueBytes); err != nil {
-			f := finding.ForTarget(rec.Name, finding.NoRoomToRestore,
+			f := finding.ForTarget(target, finding.NoRoomToRestore,
 				"the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
-			rec.Findings = append(rec.Findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
+			findings = append(findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
 				WithRemedy("Enlarge the disk, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space."))
 		}
-		return
+		return findings, readiness
 	}
-	rec.Findings = slices.Insert(rec.Findings, 0, finding.ForTarget(rec.Name, finding.NoRoomToRestore,
+	findings = append(findings, finding.ForTarget(target, finding.NoRoomToRestore,
 		"not recoverable: the needed log cannot be restored from the store, because %v", err))
-	for _, r := range []*record.Scenario{&recoverability.Restart, &recoverability.MediaRecovery, &recoverability.StartupDamage} {
+	for _, r := range []*record.Scenario{&readiness.Restart, &readiness.MediaRecovery, &readiness.StartupDamage} {
 		if r.InStore == 0 {
 			continue
 		}
@@ -56,10 +60,11 @@ func reportRoom(rec *record.Target, recoverability *record.Readiness, snap snaps
 			r.State = recovery.Impossible.String()
 		}
 	}
+	return findings, readiness
 }
 
-// mayNeedRestore reports whether reportRoom can need the free space, with these actions or fewer.
-func mayNeedRestore(snap snapshot.Snapshot, actions []sdk.Action) bool {
+// NeedsSpace reports whether [Check] can need the free space, with these actions or fewer.
+func NeedsSpace(snap snapshot.Snapshot, actions []sdk.Action) bool {
 	if len(snap.Inventories) != 1 {
 		return false
 	}

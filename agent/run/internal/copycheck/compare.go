@@ -1,4 +1,4 @@
-package run
+package copycheck
 
 import (
 	"context"
@@ -8,43 +8,11 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 )
-
-// checkLogContent compares the newest extents on disk with their copies before the first action,
-// and returns rec with a finding for a damaged one. If the log has diverged from the copies, it
-// starts a new timeline and stops the run; the next run archives the extents again.
-func (t *lockedTask) checkLogContent(ctx context.Context, rec record.Target, snap snapshot.Snapshot, writer connect.Writer) (record.Target, error) {
-	r := t.runner
-	j := t.job
-	difference := r.CompareLog(ctx, writer, j.target, snap)
-	differing := difference.Extents
-	switch {
-	case len(differing) == 0:
-		return rec, nil
-	case difference.Diverged:
-	case len(differing) > 1:
-		return rec, &guard.StopError{Finding: operation.DamageFinding(j.target, differing...)}
-	default: // older extents can still be deleted
-		rec.Findings = slices.Insert(rec.Findings, 0, operation.DamageFinding(j.target, differing...))
-		return rec, nil
-	}
-	snap.Reverted = true
-	snap.Lineage = snap.Forked
-	t.shared.isReverted = true
-	if err := r.recordSnapshot(ctx, j, snap); err != nil {
-		return rec, err
-	}
-	rec = withSidecarError(ctx, j, rec, r.writeSidecar(ctx, j, snap, nil))
-	return rec, guard.Stopf(j.target, finding.RecoveryPointWentBack,
-		"the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, "+
-			"or a clone of it uses the store; the next run archives the extents again", strings.Join(differing, " and "))
-}
 
 // extentsOnDisk has the SHA-256 of the copy of each complete extent in the log directory. A
 // recovery reads such an extent and not its copy, so an intact copy is not enough.
@@ -74,8 +42,7 @@ func (e extentsOnDisk) hasOriginal(stored recovery.Copy) bool {
 
 // extentComparison compares extents with their copies, and collects the failures.
 type extentComparison struct {
-	env      operation.Env
-	job      job
+	Checker
 	writer   connect.Writer // only read from
 	openErr  error          // a failed connection is not tried again for each extent
 	failures []comparisonFailure
@@ -89,13 +56,13 @@ type comparisonFailure struct {
 // matches reports whether the extent was read and is equal to its copy.
 func (c *extentComparison) matches(ctx context.Context, stored recovery.Copy) bool {
 	if c.writer == nil && c.openErr == nil {
-		c.writer, c.openErr = c.env.Gate.Writer(ctx, c.job.target, c.job.driver())
+		c.writer, c.openErr = c.Gate.Writer(ctx, c.Task.Target, c.Task.Driver)
 	}
 	err := c.openErr
 	if err == nil {
 		readCtx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 		defer cancel()
-		err = c.env.CompareAtStoreRate(readCtx, c.writer, stored)
+		err = c.CompareAtStoreRate(readCtx, c.writer, stored)
 	}
 	if err != nil {
 		c.failures = append(c.failures, comparisonFailure{stored, err})
@@ -109,7 +76,7 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 	if len(c.failures) == 0 || ctx.Err() != nil {
 		return nil
 	}
-	snap, err := c.job.takeSnapshot(ctx, c.env)
+	snap, err := c.takeSnapshot(ctx)
 	if err != nil {
 		return []finding.Finding{c.notChecked(err)}
 	}
@@ -130,7 +97,7 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 
 	var findings []finding.Finding
 	if len(differing) > 0 {
-		findings = append(findings, operation.DamageFinding(c.job.target, newestNames(differing)...))
+		findings = append(findings, operation.DamageFinding(c.Task.Target, newestNames(differing)...))
 	}
 	switch {
 	case len(unreadable) == 0:
@@ -145,14 +112,14 @@ func (c *extentComparison) findings(ctx context.Context) []finding.Finding {
 // unreadable reports needed extents that could not be read, although the target responds. A
 // failing disk shows in this way more often than by other content.
 func (c *extentComparison) unreadable(extents []string, err error) finding.Finding {
-	target := c.job.target.Name
+	target := c.Task.Target.Name
 	f := finding.ForTarget(target, finding.SegmentDamaged, "a recovery needs %s, which could not be read: %v", strings.Join(extents, " and "), err)
 	return f.About(extents[0]).WithRemedy("Check the disk, the permissions and the connection; the next apply tries again. "+
 		"If the disk cannot read such an extent, move it out of the log directory and run `mqhk archive restore %s --needed`.", target)
 }
 
 func (c *extentComparison) notChecked(err error) finding.Finding {
-	target := c.job.target.Name
+	target := c.Task.Target.Name
 	f := finding.ForTarget(target, finding.NotChecked, "needed extents could not be compared with their copies: %v", err)
 	return f.About(finding.Copies).WithRemedy("Run `mqhk target check %s`. The next apply tries again.", target)
 }

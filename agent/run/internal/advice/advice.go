@@ -1,4 +1,6 @@
-package run
+// Package advice answers "mqhk plan --need SIZE". It lists steps that free space on the disk of a log,
+// each of which relaxes the policy further. It only reads, and adds no actions to the plan.
+package advice
 
 import (
 	"cmp"
@@ -10,105 +12,111 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
-	"github.com/mqhk/mqhk/policies"
 )
 
-// checkedPlan is a plan, and the snapshot on which the guard has checked it.
-type checkedPlan struct {
-	plan      sdk.Plan
-	snapshot  snapshot.Snapshot
-	isBlocked bool
+// Request asks how to free space under the plan of one task.
+type Request struct {
+	operation.Env
+	Bytes int64
+
+	Task guard.Task
+	// Rule is the task's retention rule, as if the recovery windows of other tasks that bind it were its own.
+	Rule recovery.RetentionRule
+	// ShortenWindows returns the changes to those other tasks that leave no window longer than length.
+	ShortenWindows func(length time.Duration) []record.TaskChange
+	PolicyFile     string // empty for a bundled policy
+
+	Plan     sdk.Plan
+	Snapshot snapshot.Snapshot // on which the guard has checked the plan
+	// Findings are those of the plan. If the guard has blocked it, the first one says why.
+	Findings     []finding.Finding
+	IsBlocked    bool
+	CanArchive   bool
+	IsTranscript bool
 }
 
-// spaceAdviser answers "mqhk plan --need SIZE". It only reads, and adds no actions.
-type spaceAdviser struct{ Options }
+func (r Request) store() storecheck.Checker { return storecheck.Checker{Env: r.Env, Task: r.Task} }
 
-// reportFreeSpace adds to rec the steps that free space, each of which relaxes the policy further.
-func (a spaceAdviser) reportFreeSpace(ctx context.Context, j job, rec *record.Target, planned checkedPlan) {
-	managesLog := len(rec.Segments) > 0 || j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete})
-	if a.BytesToFree <= 0 || !managesLog {
-		return
-	}
+// FreeSpace returns the steps, and a finding if all of them together free too little.
+func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Finding) {
 	var options recovery.ReclaimPlan
-	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps,
-	// but a window in mode plan is shortened as if it were this task's.
+	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps.
 	isObstacle := func(f finding.Finding) bool {
-		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps && !j.isAboutBindingWindow(f)
+		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
 	}
-	switch i := slices.IndexFunc(rec.Findings, isObstacle); {
-	case i >= 0 || planned.isBlocked:
-		options.Blocked = rec.Findings[max(i, 0)].Message
-	case j.traits().Migrates:
-		options.Blocked = "on " + j.target.Platform.DisplayName() + " the log alone does not show what can be deleted"
+	switch i := slices.IndexFunc(r.Findings, isObstacle); {
+	case i >= 0 || r.IsBlocked:
+		options.Blocked = r.Findings[max(i, 0)].Message
+	case r.Task.Driver.Traits().Migrates:
+		options.Blocked = "on " + r.Task.Target.Platform.DisplayName() + " the log alone does not show what can be deleted"
 	default:
-		canArchive := a.describeStorage(ctx, j, j.lastWatch(ctx, a.Ledger)).CanArchive && !finding.Has(planned.plan.Findings, finding.StoreUnusable)
-		options = recovery.PlanReclaim(planned.snapshot.Inventories, j.ruleWithWindows(), a.BytesToFree, reclaimOptions(planned, canArchive))
+		options = recovery.PlanReclaim(r.Snapshot.Inventories, r.Rule, r.Bytes, r.reclaimOptions())
 	}
-	rec.Reclaim = &record.Reclaim{Bytes: a.BytesToFree, Blocked: options.Blocked, Met: options.Met}
-	if !j.policy.Bundled {
-		rec.Reclaim.PolicyFile = j.policy.At.File
-	}
+	reclaim := &record.Reclaim{Bytes: r.Bytes, Blocked: options.Blocked, Met: options.Met, PolicyFile: r.PolicyFile}
 	if options.Blocked == "" {
-		rec.Reclaim.Releases = a.releases(ctx, j.target)
-		if images := planned.imageOption(); !images.IsTaken() {
-			rec.Reclaim.NoImages = images.Reason
+		reclaim.Releases = r.releases(ctx)
+		if images := r.imageOption(); !images.IsTaken() {
+			reclaim.NoImages = images.Reason
 		}
 	}
 	var total int64
 	for i, step := range options.Steps {
-		entry := a.freeSpaceStep(ctx, j, planned, step)
+		entry := r.describeStep(ctx, step)
 		if step.ToArchive > 0 {
-			entry.Prerequisites = append(entry.Prerequisites, a.storeObstacles(ctx, j, planned, options.Steps[:i+1])...)
+			entry.Prerequisites = append(entry.Prerequisites, r.storeObstacles(ctx, options.Steps[:i+1])...)
 		}
-		rec.Reclaim.Steps = append(rec.Reclaim.Steps, entry)
+		reclaim.Steps = append(reclaim.Steps, entry)
 		total = step.Total
 	}
 	for _, retained := range options.Retained {
-		rec.Reclaim.Retained = append(rec.Reclaim.Retained, record.RetainedGroup{
+		reclaim.Retained = append(reclaim.Retained, record.RetainedGroup{
 			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Explanation, First: retained.First.String(), Last: retained.Last.String(),
 			Segments: retained.Segments, Bytes: retained.Bytes,
 		})
 	}
-	if !options.Met {
-		rec.Findings = append(rec.Findings, finding.ForTarget(rec.Name, finding.SpaceGoalNotMet, "%s was requested, but at most %s can be freed",
-			humanize.Bytes(a.BytesToFree), humanize.Bytes(total)).WithMeasurement(float64(total), finding.Bytes))
+	if options.Met {
+		return reclaim, nil
 	}
+	f := finding.ForTarget(r.Task.Target.Name, finding.SpaceGoalNotMet, "%s was requested, but at most %s can be freed", humanize.Bytes(r.Bytes), humanize.Bytes(total))
+	return reclaim, []finding.Finding{f.WithMeasurement(float64(total), finding.Bytes)}
 }
 
 // imageOption returns the zero value if the plugin says nothing about media images.
-func (planned checkedPlan) imageOption() sdk.ImageOption {
-	if plan := planned.plan.Space; plan != nil && plan.ImageOption != nil {
+func (r Request) imageOption() sdk.ImageOption {
+	if plan := r.Plan.Space; plan != nil && plan.ImageOption != nil {
 		return *plan.ImageOption
 	}
 	return sdk.ImageOption{}
 }
 
 // afterImages returns the observed log as the option of media images leaves it.
-func (planned checkedPlan) afterImages() []recovery.Inventory {
-	images := planned.imageOption()
+func (r Request) afterImages() []recovery.Inventory {
+	images := r.imageOption()
 	if !images.IsTaken() {
 		return nil
 	}
-	return []recovery.Inventory{space.AfterImages(planned.snapshot.Inventories[0], images.OldestUnit)}
+	return []recovery.Inventory{space.AfterImages(r.Snapshot.Inventories[0], images.OldestUnit)}
 }
 
-func reclaimOptions(planned checkedPlan, canArchive bool) recovery.ReclaimOptions {
-	plan := planned.plan.Space
+func (r Request) reclaimOptions() recovery.ReclaimOptions {
+	plan := r.Plan.Space
 	if plan == nil {
 		return recovery.ReclaimOptions{}
 	}
-	images := planned.imageOption()
+	images := r.imageOption()
 	return recovery.ReclaimOptions{
-		CannotArchive: !canArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
-		AfterImages:   planned.afterImages(),
+		CannotArchive: !r.CanArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom,
+		AfterImages:   r.afterImages(),
 		ImageBytes:    images.Writes,
 		ImageSegments: images.Segments,
 
@@ -117,14 +125,15 @@ func reclaimOptions(planned checkedPlan, canArchive bool) recovery.ReclaimOption
 }
 
 // releases returns the notes and holds of a target that can keep log.
-func (a spaceAdviser) releases(ctx context.Context, target mq.Target) []record.Release {
-	if a.Ledger == nil {
+func (r Request) releases(ctx context.Context) []record.Release {
+	target := r.Task.Target
+	if r.Ledger == nil {
 		return nil
 	}
 	// The plan has just read both, and is blocked if that fails.
-	notes, _ := a.Ledger.Notes(ctx, target.Name)
-	holds, _ := a.Ledger.Holds(ctx, target.Name)
-	if now, err := a.AgentTime(ctx, target); err == nil {
+	notes, _ := r.Ledger.Notes(ctx, target.Name)
+	holds, _ := r.Ledger.Holds(ctx, target.Name)
+	if now, err := r.AgentTime(ctx, target); err == nil {
 		holds = ledger.Unexpired(holds, now)
 	}
 	var releases []record.Release
@@ -145,28 +154,15 @@ func (a spaceAdviser) releases(ctx context.Context, target mq.Target) []record.R
 	return releases
 }
 
-// referToOptions replaces the remedies that would recommend "mqhk plan --need" in its own output.
-func referToOptions(results []result, log disk.Disk) {
-	for _, res := range results {
-		t := res.record
-		for i, f := range t.Findings {
-			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Subject() == log.Subject()
-			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
-				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
-			}
-		}
-	}
-}
-
 // archiveObstacle says why the disk would lack room to archive the segments of a step, or returns "".
-func archiveObstacle(planned checkedPlan, step recovery.Step) string {
-	if planned.plan.Space == nil {
+func (r Request) archiveObstacle(step recovery.Step) string {
+	if r.Plan.Space == nil {
 		return ""
 	}
-	input := space.Input{Disk: planned.plan.Space.Disk}
+	input := space.Input{Disk: r.Plan.Space.Disk}
 	input.Disk.Free += step.Total - step.Bytes
 	for i, id := range step.Segments {
-		segment, _ := planned.snapshot.Segment(id)
+		segment, _ := r.Snapshot.Segment(id)
 		needsCopy := i >= len(step.Segments)-step.ToArchive // the newer ones, as a rule
 		input.Removals = append(input.Removals, space.Removal{Bytes: segment.Bytes, NeedsCopy: needsCopy})
 	}
@@ -177,60 +173,59 @@ func archiveObstacle(planned checkedPlan, step recovery.Step) string {
 }
 
 // storeObstacles says why the store would lack room for the copies of all these steps.
-func (a spaceAdviser) storeObstacles(ctx context.Context, j job, planned checkedPlan, steps []recovery.Step) []string {
-	if plan := planned.plan.Space; plan != nil && plan.Disk.Staging == space.StoreOnDisk {
+func (r Request) storeObstacles(ctx context.Context, steps []recovery.Step) []string {
+	if plan := r.Plan.Space; plan != nil && plan.Disk.Staging == space.StoreOnDisk {
 		return nil // see archiveObstacle
 	}
 	var count int
 	var bytes int64
 	for _, step := range steps {
 		for _, id := range step.Segments[len(step.Segments)-step.ToArchive:] {
-			segment, _ := planned.snapshot.Segment(id)
+			segment, _ := r.Snapshot.Segment(id)
 			count++
 			bytes += segment.Bytes
 		}
 	}
 	var obstacles []string
-	for _, f := range a.storeChecker().checkStoreRoom(ctx, j, planned.plan, count, bytes) {
+	for _, f := range r.store().RoomFindings(ctx, r.Plan, count, bytes) {
 		obstacles = append(obstacles, f.Message+"; enlarge or prune it first")
 	}
 	return obstacles
 }
 
-func (a spaceAdviser) freeSpaceStep(ctx context.Context, j job, planned checkedPlan, step recovery.Step) record.ReclaimStep {
-	snap := planned.snapshot
-	if after := planned.afterImages(); after != nil && step.Cost >= recovery.CostImages {
+func (r Request) describeStep(ctx context.Context, step recovery.Step) record.ReclaimStep {
+	snap := r.Snapshot
+	if after := r.afterImages(); after != nil && step.Cost >= recovery.CostImages {
 		snap.Inventories = after
 	}
 	own := step.Rule
-	own.RecoveryWindow = min(own.RecoveryWindow, j.task.RecoveryWindow)
+	own.RecoveryWindow = min(own.RecoveryWindow, r.Task.RecoveryWindow)
 	entry := record.ReclaimStep{
 		Cost: step.Cost.String(), Explanation: costExplanations[step.Cost],
-		Settings: changedSettings(j.task.RetentionRule(), own), OtherTasks: shortenedWindows(j.windows, step.Rule.RecoveryWindow),
+		Settings: changedSettings(r.Task.RetentionRule(), own), OtherTasks: r.ShortenWindows(step.Rule.RecoveryWindow),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
-		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: worstReadiness(step.Recoverability),
+		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: account.WorstReadiness(step.Recoverability),
 	}
 	// A plan from a transcript ends after its first round.
-	isTranscript := slices.Contains(a.Transcripts, j.target.Name)
-	if step.Cost == recovery.CostImages && (isTranscript || !planned.plan.Space.Decision.Images.IsTaken()) {
-		entry.Commands = planned.imageOption().Commands
+	if step.Cost == recovery.CostImages && (r.IsTranscript || !r.Plan.Space.Decision.Images.IsTaken()) {
+		entry.Commands = r.imageOption().Commands
 	}
 	if step.ToArchive > 0 {
-		if why := archiveObstacle(planned, step); why != "" {
+		if why := r.archiveObstacle(step); why != "" {
 			entry.Prerequisites = append(entry.Prerequisites, why)
 		}
-		entry.Store = j.task.Store
-		for _, f := range a.storeChecker().storeFindings(ctx, j, a.Gate.LocalLogPath(j.target, snap.Directory)) {
+		entry.Store = r.Task.Store
+		for _, f := range r.store().Findings(ctx, r.Gate.LocalLogPath(r.Task.Target, snap.Directory)) {
 			if f.Code == finding.StoreUnusable {
 				entry.Prerequisites = append(entry.Prerequisites, f.Message)
 			}
 		}
-		if a.Stores[entry.Store].Kind == externalStore {
+		if r.store().IsExternal() {
 			entry.Prerequisites = append(entry.Prerequisites, "store "+entry.Store+" is external: the site must save them first")
 		}
 	}
-	for _, c := range j.constraints[1:] { // the first is the job's own
+	for _, c := range r.Task.Constraints[1:] { // the first is the task's own
 		if c.IsWindowOnly { // the step shortens it
 			continue
 		}
@@ -243,21 +238,6 @@ func (a spaceAdviser) freeSpaceStep(ctx context.Context, j job, planned checkedP
 		}
 	}
 	return entry
-}
-
-// shortenedWindows returns the changes that leave no window longer than length.
-func shortenedWindows(windows []WindowTask, length time.Duration) []record.TaskChange {
-	var changes []record.TaskChange
-	for _, w := range windows {
-		change := record.TaskChange{Policy: w.Policy.Name, Task: w.Task.Name, File: w.Policy.At.File}
-		for _, name := range w.settingsAbove(length) {
-			change.Settings = append(change.Settings, fmt.Sprintf("%s = %q", name, humanize.Duration(length)))
-		}
-		if len(change.Settings) > 0 {
-			changes = append(changes, change)
-		}
-	}
-	return changes
 }
 
 var costExplanations = map[recovery.Cost]string{

@@ -1,4 +1,6 @@
-package run
+// Package copycheck makes the routine checks of the copies that a log needs: that they can be trusted,
+// that no prune is about to delete them, and that they can still be read.
+package copycheck
 
 import (
 	"cmp"
@@ -9,8 +11,11 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
@@ -21,21 +26,38 @@ import (
 	"github.com/mqhk/mqhk/internal/progress"
 )
 
-// checkCopies reports what a plugin cannot see: untrusted copies, and the marks of a prune.
-func (r *runner) checkCopies(ctx context.Context, j job, snap snapshot.Snapshot) []finding.Finding {
-	if snap.Locate == nil || snap.IsStandby() || !r.Gate.HasAgentState(j.target) {
+// Checker checks the copies of one target for one of its tasks.
+type Checker struct {
+	operation.Env
+	Task guard.Task
+	// Retention is what the task and the recovery windows of other tasks keep. Losses are judged by it.
+	Retention platform.Retention
+}
+
+func (c Checker) isApply() bool { return c.Gate.Mode() == connect.Apply }
+
+// takeSnapshot observes the log over a new connection.
+func (c Checker) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
+	ctx, cancel := context.WithTimeout(ctx, operation.ObserveTimeout)
+	defer cancel()
+	return c.Snapshot(ctx, c.Task.Target, c.Task.Constraints[0].Retention())
+}
+
+// Findings reports what a plugin cannot see: untrusted copies, and the marks of a prune.
+func (c Checker) Findings(ctx context.Context, snap snapshot.Snapshot) []finding.Finding {
+	if snap.Locate == nil || snap.IsStandby() || !c.Gate.HasAgentState(c.Task.Target) {
 		return nil
 	}
 	var marked []store.Entry
 	var findings []finding.Finding
-	for entry, err := range r.EntriesFrom(ctx, j.target, snap.FirstCopy) {
+	for entry, err := range c.EntriesFrom(ctx, c.Task.Target, snap.FirstCopy) {
 		if err != nil { // the plan reports it
 			continue
 		}
 		if operation.IsMarkedButNeeded(entry, snap) {
 			marked = append(marked, entry)
 		}
-		f, found := trustFinding(j.target, entry, snap)
+		f, found := trustFinding(c.Task.Target, entry, snap)
 		if !found {
 			continue
 		}
@@ -47,7 +69,7 @@ func (r *runner) checkCopies(ctx context.Context, j job, snap snapshot.Snapshot)
 			findings[i] = f
 		}
 	}
-	return append(findings, r.checkMarks(ctx, j, snap, marked)...)
+	return append(findings, c.checkMarks(ctx, snap, marked)...)
 }
 
 // trustFinding returns the finding for a copy that was altered or awaits adoption.
@@ -72,12 +94,12 @@ func trustFinding(target mq.Target, entry store.Entry, snap snapshot.Snapshot) (
 
 // checkMarks reports the needed copies that a prune has marked for deletion. An apply
 // removes the marks, even if its plan is blocked.
-func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, marked []store.Entry) []finding.Finding {
-	if len(marked) == 0 || !snap.HasSegments() && r.isRetired(ctx, j) {
+func (c Checker) checkMarks(ctx context.Context, snap snapshot.Snapshot, marked []store.Entry) []finding.Finding {
+	if len(marked) == 0 || !snap.HasSegments() && c.isRetired(ctx) {
 		return nil
 	}
 	first := slices.MinFunc(marked, func(a, b store.Entry) int { return a.DeleteAfter.Compare(b.DeleteAfter) })
-	f := finding.ForTarget(j.target.Name, finding.CopyMarked, "a prune has marked %s for deletion, such as %s in store %s (%s)",
+	f := finding.ForTarget(c.Task.Target.Name, finding.CopyMarked, "a prune has marked %s for deletion, such as %s in store %s (%s)",
 		humanize.Count(len(marked), "needed copy"), first.Copy.Segment, first.Copy.Store, snap.NeedOf(first.Copy).Reason).About(first.Copy.Store)
 	// A hold that is placed after a prune is no sign of a mistake.
 	if !slices.ContainsFunc(marked, func(e store.Entry) bool { return !snap.NeedOf(e.Copy).HeldOnly }) {
@@ -88,9 +110,9 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 		f.Severity = finding.Info
 	}
 	deadline := first.DeleteAfter.Format(time.RFC3339)
-	if !r.isApply() {
+	if !c.isApply() {
 		f.Message += "; run mqhk run --apply before " + deadline + " to remove the marks"
-	} else if err := r.UnmarkAll(ctx, marked); err != nil {
+	} else if err := c.UnmarkAll(ctx, marked); err != nil {
 		f.Message += "; correct this before " + deadline + ": " + err.Error()
 	} else {
 		if f.Severity > finding.Info {
@@ -101,33 +123,29 @@ func (r *runner) checkMarks(ctx context.Context, j job, snap snapshot.Snapshot, 
 	return []finding.Finding{f}
 }
 
-func (r *runner) isRetired(ctx context.Context, j job) bool {
-	if r.Ledger == nil {
+func (c Checker) isRetired(ctx context.Context) bool {
+	if c.Ledger == nil {
 		return false
 	}
-	watch, err := r.Ledger.Watch(ctx, j.target.Name)
+	watch, err := c.Ledger.Watch(ctx, c.Task.Target.Name)
 	return err == nil && watch.Retired != nil
 }
 
-// copyVerifier makes the routine check that needed copies can still be read. It works before and
-// after the tasks of a target.
-type copyVerifier struct{ operation.Env }
-
-// recheckDamagedCopies reads again the copies that failed verification, so that the plan
+// RecheckDamaged reads again the copies that failed verification, so that the plan
 // counts those that were repaired. The plan reports the others.
-func (v copyVerifier) recheckDamagedCopies(ctx context.Context, copies []store.Entry) {
+func (c Checker) RecheckDamaged(ctx context.Context, copies []store.Entry) {
 	for _, entry := range copies {
 		if entry.Manifest.Damage != nil && ctx.Err() == nil {
-			err := v.verifyStored(ctx, entry)
-			v.Log.Debug("verified a damaged copy again", "store", entry.Copy.Store, "segment", entry.Copy.Segment.String(), "err", err)
+			err := c.verifyStored(ctx, entry)
+			c.Log.Debug("verified a damaged copy again", "store", entry.Copy.Store, "segment", entry.Copy.Segment.String(), "err", err)
 		}
 	}
 }
 
-func (v copyVerifier) verifyStored(ctx context.Context, entry store.Entry) error {
+func (c Checker) verifyStored(ctx context.Context, entry store.Entry) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 	defer cancel()
-	return v.Backends[entry.Copy.Store].Verify(ctx, entry.Copy)
+	return c.Backends[entry.Copy.Store].Verify(ctx, entry.Copy)
 }
 
 // Each needed copy is read within maxUnverified. Applies aim to read all of them in
@@ -161,27 +179,43 @@ func dueForVerification(copies []store.Entry, now time.Time) []store.Entry {
 	return copies
 }
 
-// neededCopies are the copies that a job's log needs, as far as the run is to read them.
-type neededCopies struct {
+// Needed are the copies that a log needs, as far as the run is to read them.
+type Needed struct {
 	entries []store.Entry
 	extents extentsOnDisk      // set in an apply
 	log     recovery.Inventory // set in a dry run that has entries
 }
 
-// copiesToRead returns the needed copies: in an apply all, of which it reads those that are due,
-// and in a recorded dry run only if they are overdue. It returns nil if the log has no stores.
-func (r *runner) copiesToRead(ctx context.Context, target mq.Target, snap snapshot.Snapshot, shared *targetState) *neededCopies {
-	switch {
-	case snap.Locate == nil || !r.isRecorded:
+// Count returns the number of copies. It is 0 for nil.
+func (n *Needed) Count() int {
+	if n == nil {
+		return 0
+	}
+	return len(n.entries)
+}
+
+// After returns the same copies, to be compared with the extents that a later snapshot shows.
+func (n *Needed) After(snap snapshot.Snapshot) *Needed {
+	if n == nil {
 		return nil
-	case r.isApply():
-		return &neededCopies{entries: selectNeeded(shared.copies, snap), extents: newExtentsOnDisk(snap)}
 	}
-	overdue := copyVerifier{r.Env}.overdueCopies(ctx, target, snap)
+	return &Needed{entries: n.entries, extents: newExtentsOnDisk(snap)}
+}
+
+// ToRead returns the needed copies. An apply gets all of them from listed, and later reads those that
+// are due. A dry run gets them only if they are overdue. The result is nil if the log has no stores.
+func (c Checker) ToRead(ctx context.Context, snap snapshot.Snapshot, listed []store.Entry) *Needed {
+	switch {
+	case snap.Locate == nil:
+		return nil
+	case c.isApply():
+		return &Needed{entries: selectNeeded(listed, snap), extents: newExtentsOnDisk(snap)}
+	}
+	overdue := c.overdueCopies(ctx, snap)
 	if len(overdue) == 0 {
-		return &neededCopies{}
+		return &Needed{}
 	}
-	return &neededCopies{entries: overdue, log: snap.Inventories[0]}
+	return &Needed{entries: overdue, log: snap.Inventories[0]}
 }
 
 // selectNeeded returns the usable copies that the log needs and that this host looks after.
@@ -198,41 +232,31 @@ func selectNeeded(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 	return needed
 }
 
-// verifyNeededCopies reads the due copies that the last job with a log has found to be needed,
-// compares them with their extents if those are on disk, and returns the findings. It runs without
-// the target's lease, so that it delays neither the freeing of space nor a restore.
-func (v copyVerifier) verifyNeededCopies(ctx context.Context, results []result, now time.Time) []finding.Finding {
-	var last result
-	for _, res := range results {
-		if res.copies != nil {
-			last = res
-		}
-	}
-	if last.copies == nil {
-		return nil
-	}
-	mayCompare := !finding.Has(last.record.Findings, finding.FirstRun) // a dry run opens no writer
-	comparison := extentComparison{env: v.Env, job: last.job}
+// Verify reads the needed copies that are due, and returns the findings. If mayCompare is set, it also
+// compares them with their extents, as far as those are on disk. It needs no lease on the target, so that
+// it delays neither the freeing of space nor a restore.
+func (c Checker) Verify(ctx context.Context, needed *Needed, mayCompare bool, now time.Time) []finding.Finding {
+	comparison := extentComparison{Checker: c}
 	defer comparison.close()
-	findings := v.readCopies(ctx, last.job.target, dueForVerification(last.copies.entries, now), func(entry store.Entry) error {
-		if err := v.verifyStored(ctx, entry); err != nil {
+	findings := c.readCopies(ctx, dueForVerification(needed.entries, now), func(entry store.Entry) error {
+		if err := c.verifyStored(ctx, entry); err != nil {
 			return err
 		}
 		verified := now
-		if mayCompare && last.copies.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
+		if mayCompare && needed.extents.hasOriginal(entry.Copy) && !comparison.matches(ctx, entry.Copy) {
 			verified = time.Time{} // the copy stays due, so that every apply repeats the finding
 		}
-		return v.setVerified(ctx, entry.Copy, verified)
+		return c.setVerified(ctx, entry.Copy, verified)
 	})
 	return append(findings, comparison.findings(ctx)...)
 }
 
-func (v copyVerifier) setVerified(ctx context.Context, c recovery.Copy, at time.Time) error {
-	catalog, ok := v.Backends[c.Store].(store.Catalog)
+func (c Checker) setVerified(ctx context.Context, stored recovery.Copy, at time.Time) error {
+	catalog, ok := c.Backends[stored.Store].(store.Catalog)
 	if !ok {
 		return nil
 	}
-	err := catalog.SetVerified(ctx, c, at)
+	err := catalog.SetVerified(ctx, stored, at)
 	if errors.Is(err, store.ErrBusy) { // another host is changing the manifest
 		return nil
 	}
@@ -241,18 +265,19 @@ func (v copyVerifier) setVerified(ctx context.Context, c recovery.Copy, at time.
 
 // overdueCopies returns the needed copies if one of them has not been read within
 // maxUnverified, for example because of a change freeze.
-func (v copyVerifier) overdueCopies(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
-	if len(snap.Inventories[0].Copies) == 0 || !v.Gate.HasAgentState(target) {
+func (c Checker) overdueCopies(ctx context.Context, snap snapshot.Snapshot) []store.Entry {
+	target := c.Task.Target
+	if len(snap.Inventories[0].Copies) == 0 || !c.Gate.HasAgentState(target) {
 		return nil
 	}
 	// After an error, the times are zero and the copies are read.
-	now, _ := v.AgentTime(ctx, target)
-	watch, _ := v.Ledger.Watch(ctx, target.Name)
+	now, _ := c.AgentTime(ctx, target)
+	watch, _ := c.Ledger.Watch(ctx, target.Name)
 	isOld := func(read time.Time) bool { return read.IsZero() || now.Sub(read).Abs() >= maxUnverified }
 	if !isOld(watch.CopiesRead) {
 		return nil
 	}
-	needed := selectNeeded(v.CopiesFrom(ctx, target, snap.FirstCopy), snap)
+	needed := selectNeeded(c.CopiesFrom(ctx, target, snap.FirstCopy), snap)
 	isOverdue := func(e store.Entry) bool { return isOld(cmp.Or(e.Manifest.Verified, e.Manifest.Created)) } // a new copy is read back
 	if !slices.ContainsFunc(needed, isOverdue) {
 		return nil
@@ -260,40 +285,29 @@ func (v copyVerifier) overdueCopies(ctx context.Context, target mq.Target, snap 
 	return needed
 }
 
-// readOverdueCopies lets a dry run prove that copies can be restored. It writes nothing to a
-// store. The tasks of a target need the same copies, so they are read once.
-func (v copyVerifier) readOverdueCopies(ctx context.Context, target mq.Target, results []result) {
-	var copies []store.Entry
-	for _, res := range results {
-		if res.copies != nil && len(res.copies.entries) > len(copies) {
-			copies = res.copies.entries
-		}
-	}
+// Failures is the result of [Checker.ReadOverdue].
+type Failures struct {
+	Findings []finding.Finding
+	damaged  map[copyInStore]bool
+}
+
+// ReadOverdue lets a dry run prove that copies can be restored. It writes nothing to a store.
+func (c Checker) ReadOverdue(ctx context.Context, needed *Needed) Failures {
 	damaged := map[copyInStore]bool{}
-	findings := v.readCopies(ctx, target, copies, func(entry store.Entry) error {
-		err := v.readContent(ctx, entry.Copy)
+	findings := c.readCopies(ctx, needed.entries, func(entry store.Entry) error {
+		err := c.readContent(ctx, entry.Copy)
 		if errors.Is(err, store.ErrDamaged) {
 			damaged[copyInStore{entry.Copy.Store, entry.Copy.Segment}] = true
 		}
 		return err
 	})
-	for i, res := range results {
-		if res.copies == nil || len(res.copies.entries) == 0 {
-			continue
-		}
-		if len(findings) == 0 {
-			results[i].copiesRead = ctx.Err() == nil
-			continue
-		}
-		results[i].record.Findings = slices.Concat(findings, res.lossesWithout(damaged), res.record.Findings)
-		results[i].record.Recovery.Readiness = worstReadiness(nil)
-	}
+	return Failures{findings, damaged}
 }
 
-func (v copyVerifier) readContent(ctx context.Context, c recovery.Copy) error {
+func (c Checker) readContent(ctx context.Context, stored recovery.Copy) error {
 	ctx, cancel := context.WithTimeout(ctx, operation.CopyTimeout)
 	defer cancel()
-	content, err := v.Backends[c.Store].Open(ctx, c)
+	content, err := c.Backends[stored.Store].Open(ctx, stored)
 	if err != nil {
 		return err
 	}
@@ -306,24 +320,24 @@ type copyInStore struct {
 	segment recovery.SegmentID
 }
 
-// lossesWithout returns the losses that a dry run's plan would have had without some copies.
-func (res result) lossesWithout(damaged map[copyInStore]bool) []finding.Finding {
-	log := res.copies.log
-	log.Copies = slices.DeleteFunc(slices.Clone(log.Copies), func(c recovery.Copy) bool { return damaged[copyInStore{c.Store, c.Segment}] })
-	decision := recovery.Decide([]recovery.Inventory{log}, res.job.retentionWithKeptWindow().Rule)
-	return slices.DeleteFunc(decision.Findings, func(f finding.Finding) bool { return !f.PreventsRecovery() || hasSameFinding(res.record, f) })
-}
-
-// hasSameFinding ignores the measurement, which can change with the time.
-func hasSameFinding(rec record.Target, f finding.Finding) bool {
-	return slices.ContainsFunc(rec.Findings, func(other finding.Finding) bool {
-		other.Measurement = f.Measurement
-		return other == f
+// AfterReadFailures returns what the failures mean for the task of a dry run that needs these copies.
+func (c Checker) AfterReadFailures(needed *Needed, failures Failures) *account.Verification {
+	log := needed.log
+	log.Copies = slices.DeleteFunc(slices.Clone(log.Copies), func(stored recovery.Copy) bool {
+		return failures.damaged[copyInStore{stored.Store, stored.Segment}]
 	})
+	findings := slices.Clone(failures.Findings)
+	for _, f := range recovery.Decide([]recovery.Inventory{log}, c.Retention.Rule).Findings {
+		if f.PreventsRecovery() {
+			findings = append(findings, f)
+		}
+	}
+	return &account.Verification{Findings: findings, Readiness: account.WorstReadiness(nil)}
 }
 
 // readCopies calls read for each copy, and returns a finding for each store with failures.
-func (v copyVerifier) readCopies(ctx context.Context, target mq.Target, due []store.Entry, read func(store.Entry) error) []finding.Finding {
+func (c Checker) readCopies(ctx context.Context, due []store.Entry, read func(store.Entry) error) []finding.Finding {
+	target := c.Task.Target
 	if len(due) == 0 {
 		return nil
 	}
@@ -331,11 +345,11 @@ func (v copyVerifier) readCopies(ctx context.Context, target mq.Target, due []st
 	for _, entry := range due {
 		total += entry.Copy.Bytes
 	}
-	meter := v.ShowProgress.Start("verifying "+target.Name, total, progress.Bytes)
+	meter := c.ShowProgress.Start("verifying "+target.Name, total, progress.Bytes)
 	defer meter.Finish()
 	failures := map[string][]error{} // by store
 	for _, entry := range due {
-		if errors.As(v.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
+		if errors.As(c.Ledger.CheckUnclaimed(ctx, target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError)) {
 			break // leave the store's bandwidth to the restore
 		}
 		err := read(entry)
@@ -360,35 +374,21 @@ func (v copyVerifier) readCopies(ctx context.Context, target mq.Target, due []st
 	return findings
 }
 
-// withFailedVerification returns the record of a task with the findings, and with the
-// recoverability and the further findings that follow from the loss of the copies.
-func (v copyVerifier) withFailedVerification(ctx context.Context, j job, rec record.Target, findings []finding.Finding) record.Target {
-	findings = slices.Clone(findings)
-	snap, err := j.takeSnapshot(ctx, v.Env)
-	if err != nil {
-		v.Log.Warn("cannot observe the effect of the failed verification", "target", j.target.Name, "err", err)
+// AfterFailedVerification observes the log again, and returns what the findings of [Checker.Verify]
+// mean for the task of an apply.
+func (c Checker) AfterFailedVerification(ctx context.Context, findings []finding.Finding) *account.Verification {
+	result := &account.Verification{Findings: slices.Clone(findings)}
+	snap, err := c.takeSnapshot(ctx)
+	if err == nil {
+		result.HasCopy = snap.HasCopy
+	} else {
+		c.Log.Warn("cannot observe the effect of the failed verification", "target", c.Task.Target.Name, "err", err)
 	}
-	for _, f := range snap.Decide(j.retentionWithKeptWindow()).Findings {
+	for _, f := range snap.Decide(c.Retention).Findings {
 		if f.BlocksDeletion || f.PreventsRecovery() {
-			findings = append(findings, f)
+			result.Findings = append(result.Findings, f)
 		}
 	}
-	findings = slices.DeleteFunc(findings, func(f finding.Finding) bool { return hasSameFinding(rec, f) })
-	rec.Findings = slices.Concat(findings, rec.Findings)
-	for i := range rec.Segments {
-		s := &rec.Segments[i]
-		id := recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}
-		if err == nil && s.Verdict == recovery.Archived.String() && !snap.HasCopy(id) {
-			s.Verdict = recovery.Lost.String()
-			s.Reason = string(finding.CopyDamaged)
-			s.Explanation = "needed, but its copy failed verification"
-			rec.Totals.Archived--
-			rec.Totals.Lost++
-		}
-	}
-	rec.Recovery.Readiness = worstReadiness(currentRecoverability(snap.Inventories))
-	if rec.ReadBack != nil {
-		rec.ReadBack.Readiness = rec.Recovery.Readiness
-	}
-	return rec
+	result.Readiness = account.CurrentReadiness(snap.Inventories)
+	return result
 }

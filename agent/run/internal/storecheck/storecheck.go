@@ -1,4 +1,5 @@
-package run
+// Package storecheck decides whether the store of a task can take copies of segments, and has room for them.
+package storecheck
 
 import (
 	"context"
@@ -7,6 +8,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
@@ -15,65 +17,71 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// storeChecker decides whether the store of a job can take copies, and has room for them.
-type storeChecker struct{ operation.Env }
+// Checker checks the store of one task on one target.
+type Checker struct {
+	operation.Env
+	Task guard.Task
+	// Copying is what the earlier rounds of an apply have shown.
+	Copying perform.Copying
+}
 
-func (o Options) storeChecker() storeChecker { return storeChecker{o.Env} }
+func (c Checker) migrates() bool { return c.Task.Driver.Traits().Migrates }
+
+// IsExternal reports whether the site's own software makes the copies.
+func (c Checker) IsExternal() bool { return c.Stores[c.Task.Store].Kind == ExternalKind }
+
+// PlanFindings returns the problems of the store to which a plan archives.
+func (c Checker) PlanFindings(ctx context.Context, plan sdk.Plan) []finding.Finding {
+	return c.Findings(ctx, c.localLogPath(plan))
+}
 
 // localLogPath returns the local path of the log that a plan archives, or "" if the log
 // is remote or nothing is archived.
-func (sc storeChecker) localLogPath(j job, plan sdk.Plan) string {
+func (c Checker) localLogPath(plan sdk.Plan) string {
 	for _, a := range plan.Actions {
 		if a.Kind == sdk.KindArchive {
-			return sc.Gate.LocalLogPath(j.target, a.Object)
+			return c.Gate.LocalLogPath(c.Task.Target, a.Object)
 		}
 	}
 	return ""
 }
 
-// storeFindings returns the problems of the job's store. logPath is the local path of the
+// Findings returns the problems of the task's store. logPath is the local path of the
 // log, or "".
-func (sc storeChecker) storeFindings(ctx context.Context, j job, logPath string) []finding.Finding {
-	name := j.task.Store
-	settings, ok := sc.Stores[name]
+func (c Checker) Findings(ctx context.Context, logPath string) []finding.Finding {
+	name := c.Task.Store
+	settings, ok := c.Stores[name]
 	oneFinding := func(code finding.Code, format string, args ...any) []finding.Finding {
-		return []finding.Finding{finding.ForTarget(j.target.Name, code, format, args...).About(name)}
+		return []finding.Finding{finding.ForTarget(c.Task.Target.Name, code, format, args...).About(name)}
 	}
 	switch {
-	case j.traits().Migrates:
+	case c.migrates():
 		return nil
 	case name == "":
 		return oneFinding(finding.StoreUnusable, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
 		return oneFinding(finding.StoreUnusable, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
-	case j.traits().UsesSaveFiles && settings.Library == "":
+	case c.Task.Driver.Traits().UsesSaveFiles && settings.Library == "":
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver; set \"library\" in its block", name)
 	}
 	var err error
-	if backend, ok := sc.Backends[name].(store.Local); ok {
+	if backend, ok := c.Backends[name].(store.Local); ok {
 		err = stall.Do(ctx, "checking store "+name, func(context.Context) error { return backend.CheckLog(logPath) })
 	}
 	switch {
 	case errors.Is(err, stall.ErrHung): // the listing reports it
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
-	case settings.OnDisk && !slices.Contains(sc.Simulated, j.target.Name):
+	case settings.OnDisk && !slices.Contains(c.Simulated, c.Task.Target.Name):
 		return oneFinding(finding.StoreSameFilesystem,
 			"store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
 }
 
-// lacksStore reports whether the job has no usable store.
-func (sc storeChecker) lacksStore(ctx context.Context, j job, plan sdk.Plan) bool {
-	return slices.ContainsFunc(sc.storeFindings(ctx, j, sc.localLogPath(j, plan)), func(f finding.Finding) bool {
-		return f.Code == finding.StoreUnusable
-	})
-}
-
-// deletesAwaitingArchive returns the number and size of the segments whose delete action
+// DeletesAwaitingArchive returns the number and size of the segments whose delete action
 // depends, directly or indirectly, on an archive action.
-func deletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
+func DeletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
 	sizes := make(map[recovery.SegmentID]int64)
 	for _, manager := range plan.Decision.Managers {
 		for _, s := range manager.Inventory.Segments {
@@ -94,24 +102,24 @@ func deletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
 	return segments, bytes
 }
 
-// externalStore is the kind of store whose copies are made by the operator's own backup
+// ExternalKind is the kind of store whose copies are made by the operator's own backup
 // software. mqhk copies nothing, and retains a segment until the system reports it as
 // saved.
-const externalStore = "external"
+const ExternalKind = "external"
 
-// retainUncopied changes a plan so that it retains segments instead of archiving them: all
+// RetainUncopied changes a plan so that it retains segments instead of archiving them: all
 // of them if the store is external or a copy has failed, and those that a note needs if there is
 // no store. It removes the actions on those segments, and all that depend on a removed action.
-func (sc storeChecker) retainUncopied(j job, plan *sdk.Plan) {
-	settings, hasStore := sc.Stores[j.task.Store]
-	hasFailed := j.copying != perform.CopiesWork
-	if j.traits().Migrates || hasStore && settings.Kind != externalStore && !hasFailed {
+func (c Checker) RetainUncopied(plan *sdk.Plan) {
+	settings, hasStore := c.Stores[c.Task.Store]
+	hasFailed := c.Copying != perform.CopiesWork
+	if c.migrates() || hasStore && settings.Kind != ExternalKind && !hasFailed {
 		return
 	}
 	retained := make(map[recovery.SegmentID]bool)
-	waiting := recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: "waiting for a copy in store " + j.task.Store}
+	waiting := recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: "waiting for a copy in store " + c.Task.Store}
 	for _, a := range plan.Actions {
-		if hasFailed && isArchive(a) {
+		if hasFailed && a.Kind == sdk.KindArchive {
 			retained[a.Segment] = true
 		}
 	}
@@ -122,7 +130,7 @@ func (sc storeChecker) retainUncopied(j job, plan *sdk.Plan) {
 				return waiting, true
 			}
 			if hasStore {
-				why := fmt.Sprintf("store %s is external: waiting for the site to save it", j.task.Store)
+				why := fmt.Sprintf("store %s is external: waiting for the site to save it", c.Task.Store)
 				return recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: why}, true
 			}
 			return noteVerdict(manager.Inventory, s)
@@ -146,7 +154,7 @@ func (sc storeChecker) retainUncopied(j job, plan *sdk.Plan) {
 	})
 	if hasStore && !hasFailed {
 		plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
-			j.target.Name, j.target.Platform.CountSegments(len(retained)), j.task.Store).About(j.task.Store))
+			c.Task.Target.Name, c.Task.Target.Platform.CountSegments(len(retained)), c.Task.Store).About(c.Task.Store))
 	}
 }
 

@@ -1,0 +1,112 @@
+package run
+
+import (
+	"context"
+	"errors"
+	"slices"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/copycheck"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/preview"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
+)
+
+// result is what a job has found and done.
+type result struct {
+	job job // with the request of its last plan
+	// facts are collected while the jobs of the target run. Then finish replaces them with the record.
+	facts  account.Task
+	record record.Target
+
+	// These fields are for the steps of the run that follow its jobs.
+	saved       *planfile.Task    // if the run saves its plan
+	copies      *copycheck.Needed // nil if the job has not observed a log with stores
+	images      *sdk.ImageHistory // what the plans have learned about media images
+	lacksRoom   int64             // the bytes that a step of the last plan of an apply needs, if it did not fit
+	shared      *targetState      // set in an apply
+	hadLease    bool              // the job has had the lease on its target, and so was no dry run
+	copiesRead  bool              // a dry run has read all needed copies
+	released    *record.Released  // see releaseEarly
+	lockedUntil time.Time         // when the lease of another run on the target expires
+
+	// These fields are for the preview of a dry run.
+	dryPlan         *dryPlan
+	preview         preview.Preview
+	previewWithRoom *preview.Preview // if the job lacks room, and another target frees some
+}
+
+// newResult returns the result of a job that has not started.
+func (r *runner) newResult(j job) result {
+	commands := func(a sdk.Action, isUnsaved bool) ([]sdk.Command, error) {
+		return j.driver().Commands(a, isUnsaved, r.Stores[a.Store])
+	}
+	facts := account.Task{Unplanned: r.newTargetRecord(j), IsApply: r.isApply(), Migrates: j.traits().Migrates, Commands: commands}
+	return result{job: j, facts: facts}
+}
+
+// notePlan keeps what the later steps of the run need from a plan of the job j.
+func (res *result) notePlan(j job, p proposal) {
+	res.job = j
+	if p.copies != nil {
+		res.copies = p.copies
+	}
+	if space := p.Plan.Space; space != nil && j.hasLogDisk() {
+		res.images = &space.Images
+	}
+}
+
+// runJob is runTask with the error as one of the facts.
+func (r *runner) runJob(ctx context.Context, res result, shared *targetState) result {
+	err := r.runTask(ctx, &res, shared)
+	stop, isStop := errors.AsType[*guard.StopError](err)
+	switch {
+	case err == nil:
+	case isStop:
+		res.addFindings(stop.Finding)
+	case len(res.facts.Rounds) == 0:
+		res.fail(replaceCancellation(ctx, err))
+	case operation.IsLeaseLost(ctx):
+		res.addFindings(finding.ForTarget(res.job.target.Name, finding.RunStopped, "%v", context.Cause(ctx)))
+	case ctx.Err() == nil: // otherwise the whole run counts as interrupted
+		res.fail(err)
+	}
+	return res
+}
+
+// addFindings adds findings that belong to no round.
+func (res *result) addFindings(findings ...finding.Finding) {
+	res.facts.Findings = slices.Concat(res.facts.Findings, findings)
+}
+
+func (res *result) fail(err error) {
+	res.facts.Error = err.Error()
+	res.facts.Failure = failureKind(err)
+	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
+		res.lockedUntil = held.Until
+	}
+}
+
+// finish returns res with its record. It keeps the facts only for a job that may be continued; see
+// retryForRoom.
+func (r *runner) finish(ctx context.Context, res result) result {
+	res.record = r.earlier.Compare(ctx, account.Build(res.facts), res.hadLease)
+	if res.lacksRoom == 0 {
+		res.facts = account.Task{}
+	}
+	return res
+}
+
+// failedResult returns the finished result of a job that could not be planned.
+func (r *runner) failedResult(j job, err error) result {
+	res := r.newResult(j)
+	res.fail(err)
+	res.record = account.Build(res.facts)
+	return res
+}

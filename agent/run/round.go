@@ -1,0 +1,128 @@
+package run
+
+import (
+	"cmp"
+	"context"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/advice"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
+	"github.com/mqhk/mqhk/agent/run/internal/restoreroom"
+	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
+	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// newRound returns what a checked plan has seen and decided. It adds the agent's own checks to those of
+// the plugin: of the store, and of the room to restore copies.
+func (r *runner) newRound(ctx context.Context, j job, p proposal, checked guard.Result) account.Round {
+	plan := checked.Plan
+	round := account.NewRound(j.guarded(), checked, p.inventories)
+	round.Observed = cmp.Or(round.Observed, p.observed)
+	round.IsWindows = p.isWindows
+	round.Unanswered = p.unanswered
+	round.Recovery.Window = windowRecord(j, p.Snapshot)
+	round.Copying = j.copying
+	if r.isRecorded {
+		round.Stores = r.storesOf(j, p.Snapshot, checked)
+	}
+
+	deferred := j.withWindowRemedy(checked.Deferred, round)
+	round.Findings = slices.Concat(checked.Refusals, p.snapshotFindings, j.completeFindings(plan.Findings, plan.Decision.Findings), deferred)
+
+	var ofStore []finding.Finding
+	if slices.ContainsFunc(plan.Actions, isArchive) {
+		ofStore = r.storeChecker(j).PlanFindings(ctx, plan)
+	}
+	if finding.Has(ofStore, finding.StoreUnusable) && !checked.IsBlocked() {
+		round.Waiting, round.BytesWaiting = storecheck.DeletesAwaitingArchive(plan)
+	}
+	round.ActionFindings = slices.Concat(j.completeFindings(p.storeRoomFindings, ofStore), r.optInFindings(j, checked))
+
+	managesLog := round.HasSegments() || j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete})
+	if r.BytesToFree > 0 && managesLog && !j.guarded().IsOnlyForFiles() {
+		reclaim, notMet := advice.FreeSpace(ctx, r.adviceRequest(j, p, checked, round.Findings))
+		round.Reclaim = reclaim
+		round.Findings = append(round.Findings, notMet...)
+	}
+	if !round.NoLog {
+		actions := checked.Approved.Actions()
+		if round.Waiting > 0 {
+			actions = nil
+		}
+		readSpace := func() (disk.Space, error) { return p.space, p.spaceErr }
+		noRoom, readiness := restoreroom.Check(j.target.Name, round.Recovery.Readiness, p.Snapshot, actions, readSpace)
+		round.Recovery.Readiness = readiness
+		round.Findings = append(round.Findings, noRoom...)
+	}
+	return round
+}
+
+func (o Options) storeChecker(j job) storecheck.Checker {
+	return storecheck.Checker{Env: o.Env, Task: j.guarded(), Copying: j.copying}
+}
+
+// completeFindings returns the distinct findings of some lists with the target's name and their
+// remedies, most severe first.
+func (j job) completeFindings(lists ...[]finding.Finding) []finding.Finding {
+	findings := slices.Concat(lists...)
+	slices.SortStableFunc(findings, func(a, b finding.Finding) int { return int(b.Severity) - int(a.Severity) })
+	var unique []finding.Finding
+	for _, f := range findings {
+		f = f.Relabel(j.target).CompleteRemedy(j.target)
+		if !slices.Contains(unique, f) {
+			unique = append(unique, f)
+		}
+	}
+	return unique
+}
+
+// optInFindings reports the actions for which the task lacks an opt-in. They stay planned.
+func (r *runner) optInFindings(j job, checked guard.Result) []finding.Finding {
+	if len(checked.Withheld) == 0 {
+		return nil
+	}
+	count := j.target.Platform.CountSegments(sdk.CountSingles(checked.Withheld))
+	format := "an apply skips the statements for %s unless task %s has this line: %s"
+	if r.isApply() {
+		format = "the statements for %s were not run; to run them, add this line to task %s: %s"
+	}
+	return []finding.Finding{finding.ForTarget(j.target.Name, finding.OptInRequired, format, count, j.name(), j.guarded().AllowLine(checked.Missing))}
+}
+
+// adviceRequest returns the question of "mqhk plan --need" about a plan and its findings.
+func (r *runner) adviceRequest(j job, p proposal, checked guard.Result, findings []finding.Finding) advice.Request {
+	request := advice.Request{
+		Env:            r.Env,
+		Bytes:          r.BytesToFree,
+		Task:           j.guarded(),
+		Rule:           j.ruleWithWindows(),
+		ShortenWindows: j.shortenedWindows,
+		Plan:           checked.Plan,
+		Snapshot:       p.Snapshot,
+		Findings:       slices.DeleteFunc(slices.Clone(findings), j.isAboutBindingWindow), // the steps shorten that window
+		IsBlocked:      checked.IsBlocked(),
+		CanArchive:     p.canArchive && !finding.Has(slices.Concat(checked.Plan.Findings, p.storeRoomFindings), finding.StoreUnusable),
+		IsTranscript:   slices.Contains(r.Transcripts, j.target.Name),
+	}
+	if !j.policy.Bundled {
+		request.PolicyFile = j.policy.At.File
+	}
+	return request
+}
+
+// referToOptions replaces the remedies that would recommend "mqhk plan --need" in its own output.
+func referToOptions(results []result, log disk.Disk) {
+	for _, res := range results {
+		t := res.record
+		for i, f := range t.Findings {
+			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Subject() == log.Subject()
+			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
+				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
+			}
+		}
+	}
+}
