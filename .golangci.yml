@@ -75,6 +75,14 @@ linters:
             - {pkg: github.com/mqhk/mqhk/agent/ledger, desc: the guard is pure}
             - {pkg: github.com/mqhk/mqhk/agent/store, desc: the guard is pure}
             - {pkg: github.com/mqhk/mqhk/agent/run/operation, desc: the guard is pure}
+        account:
+          files: ["${config-path}/agent/run/internal/account/**", "!$test"]
+          deny:
+            - {pkg: context, desc: the account is pure}
+            - {pkg: os, desc: the account is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/connect, desc: the account is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/ledger, desc: the account is pure}
+            - {pkg: github.com/mqhk/mqhk/agent/run/operation, desc: the account is pure}
         runbook:
           files: ["${config-path}/core/runbook/**", "!$test"]
           list-mode: strict

@@ -101,7 +101,8 @@ func cannedResults() map[string]result {
 			{Kind: "archive", Outcome: "done"}, {Kind: "delete", Outcome: "done"},
 			{Kind: "delete", Outcome: "done"}, {Kind: "delete", Outcome: "failed"},
 		},
-		ReadBack: &record.ReadBack{Deleted: 2, BytesFreed: 2 << 20},
+		ReadBack: &record.ReadBack{},
+		Totals:   record.Totals{Delete: 2, BytesFreed: 2 << 20},
 	}
 	locked := newRecord(run.Skipped)
 	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}

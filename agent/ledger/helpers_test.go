@@ -101,7 +101,7 @@ func testRecord(id string, started time.Time) record.Record {
 		Targets: []record.Target{{
 			Name: "ORDERS", Platform: "ibmi", Policy: "conservative", Task: "receivers", Plugin: "journal",
 			Observed: started.Format(time.RFC3339),
-			Segments: []record.Segment{{Name: "AMQA000007", Library: "QMORDERS", QueueManager: "ORDERS", Verdict: "delete", Bytes: 100}},
+			Segments: []record.Segment{{Name: "AMQA000007", Library: "QMORDERS", QueueManager: "ORDERS", Verdict: "delete", Bytes: 100, Result: record.Deleted}},
 			Actions:  []record.Action{{ID: "1", Kind: "delete", Object: "QMORDERS/AMQA000007", Outcome: "done"}},
 			Findings: []finding.Finding{},
 			Totals:   record.Totals{Segments: 3, Delete: 1, Keep: 2, BytesFreed: 100, BytesKept: 200},

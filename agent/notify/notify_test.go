@@ -245,7 +245,8 @@ func TestSummary(t *testing.T) {
 		for _, target := range []string{"QM1", "QM5"} {
 			d.record(record.Target{
 				Name: target, Findings: []finding.Finding{finding.New(finding.DiskFilling, "91%% used")},
-				Totals: record.Totals{Delete: 5, BytesFreed: 5 << 30}, ReadBack: &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30},
+				// As 0.4.0 has recorded it: the totals are those of the last plan, which had nothing to delete.
+				Totals: record.Totals{Segments: 2, Keep: 2}, ReadBack: &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30},
 			})
 		}
 		in.expect(t, awhile)

@@ -92,7 +92,7 @@ func (t Target) hasResults() bool { return len(t.Segments) > 0 && t.Segments[0].
 // BytesFreed returns the size of the segments and other files that the task has deleted.
 func (t Target) BytesFreed() int64 {
 	_, bytes := t.CountFiles(sdk.KindDeleteFile, sdk.Done)
-	if t.hasResults() {
+	if t.hasResults() || t.ReadBack != nil {
 		bytes += t.Totals.BytesFreed
 	}
 	return bytes

@@ -12,7 +12,7 @@ import (
 func (r *Record) Upgrade() {
 	isChanged := false
 	for i, t := range r.Targets {
-		if !r.IsDryRun(t) && len(t.Segments) > 0 && !t.hasResults() {
+		if !r.IsDryRun(t) && (len(t.Segments) > 0 || t.ReadBack != nil) && !t.hasResults() {
 			r.Targets[i].addResults()
 			isChanged = true
 		}

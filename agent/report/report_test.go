@@ -68,6 +68,7 @@ func failedApply(t *testing.T) record.Record {
 		actions[i].Outcome = sdk.Skipped
 	}
 	actions[0].Outcome, actions[1].Outcome, actions[1].Evidence = sdk.Done, sdk.Unknown, "the connection was lost"
+	rec.Upgrade() // it derives the results from the actions
 	return rec
 }
 

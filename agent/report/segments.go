@@ -129,6 +129,9 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 	}
 	for i, s := range segments {
 		segments[i].Verdict = cmp.Or(resultTexts[s.Result], s.Verdict)
+		if s.Result == record.Absent && s.Verdict == recovery.Archived.String() { // "archived" would mean by this apply
+			segments[i].Verdict = "in store only"
+		}
 		if s.Result == record.RemovedByMQ { // the reason is that of a plan that was still to keep it
 			segments[i].Reason = ""
 			segments[i].Explanation = "the queue manager no longer needed it"

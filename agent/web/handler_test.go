@@ -98,14 +98,16 @@ func (s *site) check(err error) {
 	}
 }
 
-// result returns an apply that leaves 3 GiB of log. It planned to free 2 GiB, and freed 1.
+// result returns an apply that has freed 1 GiB, and leaves 3 GiB of log.
 func result(target string) record.Target {
 	ready := record.Scenario{State: "immediate"}
 	return record.Target{
 		Name: target, Platform: "multiplatforms", Policy: "nightly", Task: "extents", Plugin: "archive", Observed: "2026-05-01T02:00:00Z",
-		Totals:   record.Totals{Segments: 4, Delete: 2, BytesFreed: 2 << 30, BytesKept: 2 << 30},
-		LogSpace: &disk.Space{Size: 100 << 30, Free: 50 << 30},
-		ReadBack: &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30, Readiness: record.Readiness{Restart: ready, MediaRecovery: ready, StartupDamage: ready}},
+		Segments:  []record.Segment{{Name: "S0000000.LOG", Result: record.Deleted}},
+		Totals:    record.Totals{Segments: 4, Delete: 1, Keep: 3, BytesFreed: 1 << 30, BytesKept: 3 << 30},
+		LogBefore: 4 << 30,
+		LogSpace:  &disk.Space{Size: 100 << 30, Free: 50 << 30},
+		ReadBack:  &record.ReadBack{Segments: 3, Bytes: 3 << 30, Deleted: 1, BytesFreed: 1 << 30, Readiness: record.Readiness{Restart: ready, MediaRecovery: ready, StartupDamage: ready}},
 	}
 }
 

@@ -1,6 +1,6 @@
 // Package preview works out which segments an apply may remove beyond those that its plan deletes.
 //
-// The verdicts of a plan are about the log as it is now. An apply can go on after the plan's actions:
+// The verdicts of a plan are about the log as it is now. An apply can continue after the plan's actions:
 // media images and structure backups move the recovery points, and deletes make room for more copies.
 // A *mark* says that a segment may then leave the system. The marks are an upper bound, because only
 // the queue manager knows where the new recovery points will be.

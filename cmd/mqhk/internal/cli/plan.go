@@ -38,7 +38,7 @@ func (a *app) planCommand() *cobra.Command {
 a dry run: it cannot change anything. If you name several policies, the report
 compares them side by side, using the same data from the target.
 
-An apply may go on after the actions of its plan, for example to delete the log that
+An apply may do more than the actions of its plan. For example, it deletes the log that
 its media images have made unneeded. The column AFTERWARDS marks those segments, and
 figures that include them say "up to".
 
