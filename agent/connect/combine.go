@@ -16,8 +16,6 @@ func Combine(mqsc, system SubmitTransport) SubmitTransport { return combinedTran
 
 type combinedTransport struct{ mqsc, system SubmitTransport }
 
-func (combinedTransport) LocalDir() string { return "" }
-
 func (t combinedTransport) Reader(ctx context.Context) (Reader, error) {
 	mqsc, err := t.mqsc.Reader(ctx)
 	if err != nil {

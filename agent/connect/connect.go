@@ -152,8 +152,7 @@ type Content struct {
 // Store holds the settings of a store (a place for archived copies of segments) on which
 // save and restore commands depend.
 type Store struct {
-	Kind   string // directory, s3, external or command; empty if none is configured
-	OnDisk bool   // the store may be on the log's file system
+	Kind string // directory, s3, external or command; empty if none is configured
 	// Library is the IBM i library for the save files through which receivers
 	// are copied. Queue managers may share it.
 	Library string

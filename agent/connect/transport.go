@@ -25,9 +25,6 @@ type Transport any
 // QueryTransport is a transport that answers queries itself.
 type QueryTransport interface {
 	Reader(context.Context) (Reader, error)
-	// LocalDir returns a local path on the file system that holds the logs, or ""
-	// if they are on another machine.
-	LocalDir() string
 }
 
 // CLTransport runs commands in CL, the control language of IBM i.

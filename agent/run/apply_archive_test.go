@@ -96,7 +96,7 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 		}
 		want := store.Metadata{
 			Run: rec.Run.ID, Opened: r.Attach.String(), Closed: r.Detach.String(), First: strconv.FormatUint(r.First, 10), Last: strconv.FormatUint(r.Last, 10),
-			Bytes: spy.length[r.ID], Form: store.SaveFile, LogPath: fixture.dir, RecoveryPoints: recoveryPoints, Origin: got.Origin,
+			Bytes: spy.length[r.ID], Form: store.SaveFile, RecoveryPoints: recoveryPoints, Origin: got.Origin,
 			Incarnation: journalState.Inventory.Incarnation, Time: got.Time,
 		}
 		if diff := cmp.Diff(want, got); diff != "" || got.Bytes == 0 || got.Opened == "" || got.Closed == "" || got.First == "" || got.Last == "" {

@@ -14,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
-	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/space"
@@ -57,10 +56,7 @@ func (o Options) describeStorage(ctx context.Context, j job, watch record.Watch)
 	request.CanArchive = j.copying == perform.CopiesWork && !o.storeChecker(j).IsExternal() &&
 		!finding.Has(o.storeChecker(j).Findings(ctx, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
-	// A simulated disk does not count the files of a store.
-	if local, ok := o.Backends[j.task.Store].(store.Local); ok && logPath != "" && !slices.Contains(o.Simulated, j.target.Name) {
-		request.StoreOnDisk, _ = local.SharesFilesystem(logPath)
-	}
+	request.StoreOnDisk = o.storeChecker(j).IsOnLogDisk(logPath)
 	return request
 }
 

@@ -53,7 +53,7 @@ func (s *Service) Checks() policies.Checks {
 		Connections: connectionSchemas(),
 		Stores:      storeSchemas(),
 		Store: func(block policies.Store) error { // for errors that a schema cannot express, such as an invalid command
-			_, _, err := newStores(nil, block)
+			_, _, err := newStores(nil, nil, block)
 			return err
 		},
 	}

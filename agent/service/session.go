@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
@@ -135,7 +136,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		IsOptional: flags&(emergency|optionalLedger) != 0,
 		Log:        s.Log,
 	}
-	sess.state.Stores, sess.storeInfos, err = newStores(checksums, sess.Config.Stores...)
+	sess.state.Stores, sess.storeInfos, err = newStores(checksums, simconn.MeasureWith(sess.targets.estateDirs()), sess.Config.Stores...)
 	sess.state.StateStore = sess.newStateStore()
 	if err == nil {
 		sess.storeAccess, err = storeAccess(sess.Config.Stores)

@@ -86,7 +86,7 @@ func storeSchemas() map[string]schema.Schema {
 
 // newStores returns the stores by name, and what the platform drivers need to know about
 // them. It does not create or open any files.
-func newStores(checksums store.Ledger, blocks ...policies.Store) (map[string]store.Store, map[string]connect.Store, error) {
+func newStores(checksums store.Ledger, measure store.MeasureFunc, blocks ...policies.Store) (map[string]store.Store, map[string]connect.Store, error) {
 	stores := make(map[string]store.Store)
 	infos := make(map[string]connect.Store)
 	for _, block := range blocks {
@@ -94,18 +94,18 @@ func newStores(checksums store.Ledger, blocks ...policies.Store) (map[string]sto
 		if err != nil {
 			return nil, nil, err
 		}
-		backend, err := newStore(block, settings, checksums)
+		backend, err := newStore(block, settings, checksums, measure)
 		if err != nil {
 			return nil, nil, err
 		}
 		stores[block.Name] = backend
-		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), OnDisk: block.SameFilesystem}
+		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library")}
 	}
 	return stores, infos, nil
 }
 
 // newStore returns a store. policies.Load has already rejected unknown kinds.
-func newStore(block policies.Store, settings schema.Value, checksums store.Ledger) (store.Store, error) {
+func newStore(block policies.Store, settings schema.Value, checksums store.Ledger, measure store.MeasureFunc) (store.Store, error) {
 	keys, err := parseKeys(block, settings)
 	if err != nil {
 		return nil, err
@@ -131,7 +131,7 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 	}
 	return dirstore.New(dirstore.Config{
 		Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace,
-		Timeout: settings.Duration("timeout"), Ledger: checksums,
+		Timeout: settings.Duration("timeout"), Ledger: checksums, Measure: measure,
 	})
 }
 

@@ -27,6 +27,17 @@ type targetSet struct {
 	onOtherHosts []mq.Target                   // removed from list by skipOtherHosts
 }
 
+// estateDirs returns the estates of the simulated targets.
+func (t targetSet) estateDirs() []string {
+	var dirs []string
+	for _, c := range t.connections {
+		if c.estateDir != "" && !slices.Contains(dirs, c.estateDir) {
+			dirs = append(dirs, c.estateDir)
+		}
+	}
+	return dirs
+}
+
 // resolveTargets returns the selected targets. A pattern that matches nothing is an error.
 // Only the selected targets get a connection, so a broken one does not affect the others.
 func (s *Session) resolveTargets(ctx context.Context, config *policies.Configuration, selection Selection, flags openFlags) (targetSet, error) {

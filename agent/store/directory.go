@@ -16,7 +16,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/internal/fsys"
@@ -29,14 +28,15 @@ import (
 // next writer therefore finds what a crash left behind without listing all copies, and
 // the cost of a write does not grow with the store.
 type directory struct {
-	path  string  // absolute
-	files timedFS // rooted at path
-	locks *lockManager
+	path    string  // absolute
+	files   timedFS // rooted at path
+	locks   *lockManager
+	measure MeasureFunc
 }
 
-func newDirectory(path string, timeout time.Duration) *directory {
+func newDirectory(path string, timeout time.Duration, measure MeasureFunc) *directory {
 	files := timedFS{files: newSafeFS(path), watchdog: &stall.Watchdog{Path: path, Timeout: timeout}, extra: extraTimeouts * timeout}
-	return &directory{path: path, files: files, locks: newLockManager(fileLock(path, files))}
+	return &directory{path: path, files: files, locks: newLockManager(fileLock(path, files)), measure: measure}
 }
 
 // lookUp gives one deadline to a few quick calls that change nothing.
@@ -136,7 +136,7 @@ func (d *directory) lossAdvice(dir string) string {
 }
 
 func (d *directory) space(ctx context.Context) (disk.Disk, error) {
-	return lookUp(ctx, d, func(fsys.FS) (disk.Disk, error) { return localdisk.Measure(fsys.NearestExisting(d.path)) })
+	return lookUp(ctx, d, func(fsys.FS) (disk.Disk, error) { return d.measure(fsys.NearestExisting(d.path)) })
 }
 
 // writeContent writes a temporary file, syncs it, verifies it, renames it and syncs the

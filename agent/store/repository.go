@@ -16,10 +16,14 @@ import (
 
 	"golang.org/x/time/rate"
 
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/recovery"
 )
+
+// MeasureFunc returns the file system of an existing file or directory.
+type MeasureFunc func(path string) (disk.Disk, error)
 
 // Config configures a [Repository].
 type Config struct {
@@ -30,6 +34,8 @@ type Config struct {
 	Path string
 	// Timeout is how long the file system of Path may take to respond. Zero means DefaultTimeout.
 	Timeout time.Duration
+	// Measure measures the file system of Path. Nil means [localdisk.Measure].
+	Measure MeasureFunc
 	// Bucket, if not nil, is used instead of Path.
 	Bucket Bucket
 	// Backend holds the content. If nil, content is stored in files next to the
@@ -101,7 +107,10 @@ func NewRepository(config Config) (*Repository, error) {
 		return nil, fmt.Errorf("store %s: %w", config.Name, err)
 	}
 	config.Path = path
-	return newRepository(config, newDirectory(path, cmp.Or(config.Timeout, DefaultTimeout))), nil
+	if config.Measure == nil {
+		config.Measure = localdisk.Measure
+	}
+	return newRepository(config, newDirectory(path, cmp.Or(config.Timeout, DefaultTimeout), config.Measure)), nil
 }
 
 func newRepository(config Config, storage storage) *Repository {

@@ -2,6 +2,8 @@ package fsys
 
 import (
 	"errors"
+	"os"
+	"path/filepath"
 
 	"golang.org/x/sys/windows"
 
@@ -11,6 +13,9 @@ import (
 // DiskSpace returns the size and the free space, in bytes, of the volume that
 // contains path, limited by the user's quota.
 func DiskSpace(path string) (size, free uint64, err error) {
+	if info, err := os.Stat(path); err == nil && !info.IsDir() { // Windows measures only directories
+		path = filepath.Dir(path)
+	}
 	name, err := windows.UTF16PtrFromString(path)
 	if err != nil {
 		return 0, 0, err

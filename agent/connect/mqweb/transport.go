@@ -23,9 +23,6 @@ type Transport struct {
 
 var _ connect.SubmitTransport = Transport{}
 
-// LocalDir returns "", because the logs are on another machine.
-func (Transport) LocalDir() string { return "" }
-
 // Reader connects to the server.
 func (t Transport) Reader(ctx context.Context) (connect.Reader, error) { return t.open(ctx) }
 

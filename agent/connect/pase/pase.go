@@ -53,9 +53,6 @@ func New(shell Shell, timeout time.Duration) *Transport {
 	return &Transport{shell: shell, timeout: cmp.Or(timeout, connect.DefaultTimeout), missing: map[string][]string{}}
 }
 
-// LocalDir returns "": the journals are on another machine.
-func (*Transport) LocalDir() string { return "" }
-
 // WithUser returns t, which always acts as the user who signed on.
 func (t *Transport) WithUser(string) connect.CLTransport { return t }
 

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/sim"
 )
@@ -38,7 +39,7 @@ func (t Transport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Hos
 	}
 	return connect.Host{
 		Exec:     executor{s, simHost, run},
-		Files:    quotaFS{quota: simHost.DiskSpace},
+		Files:    quotaFS{system: simHost.Name(), quota: simHost.DiskSpace},
 		DataRoot: simHost.DataRoot(),
 		Now:      simHost.Now,
 		Clock:    s,
@@ -96,12 +97,40 @@ func idOutput() string {
 // free space if the host has a quota.
 type quotaFS struct {
 	local.FS
-	quota func() (size, free int64, isLimited bool)
+	system string
+	quota  func() (size, free int64, isLimited bool)
 }
 
 func (f quotaFS) Disks(ctx context.Context, paths ...string) (disk.List, error) {
 	if size, free, isLimited := f.quota(); isLimited {
-		return slices.Repeat(disk.List{{Space: disk.Space{Size: size, Free: free}, FileSystem: "simulated"}}, len(paths)), nil
+		return slices.Repeat(disk.List{{Space: disk.Space{Size: size, Free: free}, FileSystem: fileSystemName(f.system)}}, len(paths)), nil
 	}
 	return f.FS.Disks(ctx, paths...)
+}
+
+func fileSystemName(system string) string { return "simulated " + system }
+
+// MeasureWith returns a function like [localdisk.Measure], for a machine with these estates. A path on the
+// disk of a simulated system is on another file system than all other paths.
+func MeasureWith(estateDirs []string) func(path string) (disk.Disk, error) {
+	return func(path string) (disk.Disk, error) {
+		measured, err := localdisk.Measure(path)
+		if err != nil {
+			return measured, err
+		}
+		for _, dir := range estateDirs {
+			simulated, isOnSystem, err := sim.DiskOf(dir, path)
+			if err != nil {
+				return disk.Disk{Name: path, Error: err.Error()}, err
+			}
+			if !isOnSystem {
+				continue
+			}
+			measured.FileSystem = fileSystemName(simulated.System)
+			if simulated.Size > 0 {
+				measured.Space = disk.Space{Size: simulated.Size, Free: simulated.Free}
+			}
+		}
+		return measured, nil
+	}
 }

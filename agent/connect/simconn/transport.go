@@ -40,9 +40,6 @@ func (t Transport) WithUser(profile string) connect.CLTransport {
 	return t
 }
 
-// LocalDir returns the directory of the estate, which holds all its logs.
-func (t Transport) LocalDir() string { return t.shared.dir }
-
 // Now returns the estate's time. A fault that sets a system's clock does not change it.
 func (t Transport) Now(ctx context.Context) (time.Time, error) {
 	if t.shared.writableSessions.Load() == 0 {

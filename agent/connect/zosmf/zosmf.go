@@ -52,9 +52,6 @@ func New(client *rest.Client, target mq.Target, s Settings, log *slog.Logger) (*
 	return &Transport{client, target, s, log, 100 * time.Millisecond, client.Settings().Timeout}, s.validate(target)
 }
 
-// LocalDir returns "", because the logs are on another machine.
-func (*Transport) LocalDir() string { return "" }
-
 // Reader returns a reader that submits only jobs that change nothing.
 func (t *Transport) Reader(context.Context) (connect.Reader, error) {
 	return &reader{Transport: t}, nil

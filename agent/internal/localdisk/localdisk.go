@@ -9,22 +9,16 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// Measure returns the file system of a directory, without a role. An error is also in the result.
+// Measure returns the file system of a file or directory, without a role. An error is also in the result.
 func Measure(path string) (disk.Disk, error) {
 	size, free, err := fsys.DiskSpace(path)
 	if err != nil {
 		return disk.Disk{Name: path, Error: err.Error()}, err
 	}
-	name, err := FileSystem(path)
+	device, err := fsys.Device(path)
 	if err != nil {
 		return disk.Disk{Name: path, Error: err.Error()}, err
 	}
 	space := disk.Space{Size: int64(min(size, math.MaxInt64)), Free: int64(min(free, size, math.MaxInt64))}
-	return disk.Disk{Name: path, Space: space, FileSystem: name}, nil
-}
-
-// FileSystem identifies the file system of a file or directory.
-func FileSystem(path string) (string, error) {
-	device, err := fsys.Device(path)
-	return fmt.Sprint("device ", device), err
+	return disk.Disk{Name: path, Space: space, FileSystem: fmt.Sprint("device ", device)}, nil
 }

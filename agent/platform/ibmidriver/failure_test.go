@@ -67,7 +67,7 @@ const defaultDir = "/QIBM/UserData/mqm/qmgrs/QM!1"
 func TestEachFailedCallIsReported(t *testing.T) {
 	for n := 1; ; n++ {
 		job := &faultyJob{failing: n, files: map[string]string{defaultDir + "/qm.ini": ""}}
-		w := newWriter(job, "")
+		w := newWriter(job)
 		w.sidecar = new(sidecar)
 		_, err := job.readSidecar(t.Context())
 		err = errors.Join(err, w.WriteSidecar(t.Context(), "QM.1", nil))

@@ -173,7 +173,7 @@ func (f *fixture) save(w connect.Writer, id recovery.SegmentID) []byte {
 	f.must(err)
 	data, err := io.ReadAll(content)
 	f.must(err)
-	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.LocalPath != f.dir {
+	if int64(len(data)) != content.Bytes || !content.SaveFile || content.Origin != "MQVAULT/"+saveFileName(id) || content.LocalPath != "" {
 		f.t.Fatalf("read %d bytes; the content's description does not match: %+v", len(data), content)
 	}
 	f.must(content.Close())

@@ -146,7 +146,7 @@ func TestForeignSaveFilesAreNeverDeleted(t *testing.T) {
 			}
 		}
 		job := &flakyJob{t: t, files: maps.Clone(foreignFiles)}
-		w := newWriter(job, "")
+		w := newWriter(job)
 		for range rapid.IntRange(1, 12).Draw(t, "steps") {
 			id, store := rapid.SampledFrom(receivers).Draw(t, "receiver"), connect.Store{Kind: "directory", Library: libraries.Draw(t, "store")}
 			job.fails = rapid.SliceOfN(rapid.Bool(), 0, 5).Draw(t, "fails")

@@ -54,7 +54,7 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	if err != nil {
 		return nil, err
 	}
-	w := newWriter(job, d.transport.LocalDir())
+	w := newWriter(job)
 	w.sidecar = d.sidecar
 	return w, nil
 }
@@ -62,20 +62,16 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 // WithUser supports [connect.WithUser].
 func (d dialer) WithUser(profile string) connect.Dialer { return Dial(d.transport.WithUser(profile)) }
 
-// LocalLogPath supports [connect.Gate.LocalLogPath].
-func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
-
 // writer implements [connect.Writer] with CL commands.
 type writer struct {
 	platform.Unsupported
 	job     connect.CLJob
 	sidecar *sidecar
 	sem     *semaphore.Weighted // serializes use of job
-	logDir  string              // for [connect.Content.LocalPath]
 }
 
-func newWriter(job connect.CLJob, logDir string) *writer {
-	return &writer{job: job, sem: semaphore.NewWeighted(1), logDir: logDir}
+func newWriter(job connect.CLJob) *writer {
+	return &writer{job: job, sem: semaphore.NewWeighted(1)}
 }
 
 // Clock returns the clock of a simulated target, or nil for a real one. [connect.ClockOf] calls it.
@@ -316,7 +312,7 @@ func (w *writer) saveAndOpen(ctx context.Context, savf saveFile) (connect.Conten
 		defer w.sem.Release(1)
 		return w.deleteSaveFile(ctx, savf)
 	}}
-	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: savf.name.String(), LocalPath: w.logDir}, nil
+	return connect.Content{ReadCloser: reader, Bytes: size, SaveFile: true, Origin: savf.name.String()}, nil
 }
 
 // saveFileReader deletes its save file when it is closed.

@@ -63,9 +63,6 @@ func (d dialer) Writer(ctx context.Context) (connect.Writer, error) {
 	return w, nil
 }
 
-// LocalLogPath supports [connect.Gate.LocalLogPath].
-func (d dialer) LocalLogPath(string) string { return d.transport.LocalDir() }
-
 // writer changes a queue-sharing group or a stand-alone queue manager.
 type writer struct {
 	connect.Submitter

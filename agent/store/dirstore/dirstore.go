@@ -20,6 +20,8 @@ type Config struct {
 	Path string
 	// SameFilesystem allows the store to be on the same file system as the log.
 	SameFilesystem bool
+	// Measure measures the file systems of the store and of a log. Nil means [localdisk.Measure].
+	Measure store.MeasureFunc
 	// Form is the default form of archived content. Empty means [store.Plain].
 	Form store.Form
 	// Compress enables zstd compression.
@@ -42,17 +44,21 @@ type Config struct {
 type Store struct {
 	*store.Repository
 	allowSameFilesystem bool
+	measure             store.MeasureFunc
 }
 
 var _ store.Local = (*Store)(nil)
 
 // New returns a directory store. It does not access the file system.
 func New(config Config) (*Store, error) {
-	s := &Store{allowSameFilesystem: config.SameFilesystem}
+	if config.Measure == nil {
+		config.Measure = localdisk.Measure
+	}
+	s := &Store{allowSameFilesystem: config.SameFilesystem, measure: config.Measure}
 	var err error
 	s.Repository, err = store.NewRepository(store.Config{
 		Name: config.Name, Path: config.Path, Form: config.Form, Compress: config.Compress, Keys: config.Keys, Timeout: config.Timeout,
-		Rate: config.Rate, GracePeriod: config.GracePeriod, Ledger: config.Ledger, Now: config.Now, CheckLog: s.CheckLog,
+		Rate: config.Rate, GracePeriod: config.GracePeriod, Ledger: config.Ledger, Now: config.Now, CheckLog: s.CheckLog, Measure: config.Measure,
 	})
 	if err != nil {
 		return nil, err
@@ -80,9 +86,9 @@ func (s *Store) SharesFilesystem(logPath string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	ofLog, err := localdisk.FileSystem(logPath)
+	ofLog, err := s.measure(logPath)
 	if err != nil {
 		return false, fmt.Errorf("comparing the file systems of %s and %s: %w", s.Path(), logPath, err)
 	}
-	return space.FileSystem == ofLog, nil
+	return space.FileSystem == ofLog.FileSystem, nil
 }

@@ -173,6 +173,18 @@ func (h *Host) DiskSpace() (size, free int64, limited bool) {
 	return h.quota.Size, h.quota.Free(), true
 }
 
+// IsOnDisk reports whether a file of a host, such as var/mqm/log, takes space on its file system.
+func IsOnDisk(name string) bool { return strings.HasPrefix(name+"/", dataRoot+"/") }
+
+// ReadDisk returns the file system of the host in a directory, without opening the host.
+func ReadDisk(root string) (*quota.Disk, error) {
+	var settings Settings
+	if err := readJSON(fsys.Dir(root), hostFile, &settings); err != nil {
+		return nil, err
+	}
+	return &quota.Disk{Dir: filepath.Join(root, dataRoot), Size: settings.FileSystem}, nil
+}
+
 // SetFreeSpace resizes the file system so that free bytes remain. A negative value removes
 // the limit.
 func (h *Host) SetFreeSpace(free int64) error {

@@ -33,7 +33,12 @@ func (d *Disk) Used() int64 {
 
 // Free returns the number of free bytes, or 0 if there is no limit. It is safe for
 // concurrent use.
-func (d *Disk) Free() int64 { return max(0, d.Size-d.Used()) }
+func (d *Disk) Free() int64 {
+	if d.Size == 0 {
+		return 0
+	}
+	return max(0, d.Size-d.Used())
+}
 
 // Take accounts for n more bytes, or returns an error that wraps [syscall.ENOSPC]. It
 // counts the files only once, and again after [Disk.Recount].

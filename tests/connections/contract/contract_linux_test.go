@@ -91,8 +91,8 @@ type decisions struct {
 }
 
 // ignoredFindings depend on the connection. Connections "local" and "ssh" compare the age of
-// extents with the real clock, and the store of a simulated target causes no warning.
-var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.RecoveryPointPinned, finding.StoreSameFilesystem}
+// extents with the real clock.
+var ignoredFindings = []finding.Code{finding.RestartPointNotMoving, finding.MediaPointNotMoving, finding.RecoveryPointPinned}
 
 func decisionsOf(plan record.Target) decisions {
 	d := decisions{Error: plan.Error, Segments: plan.Segments, Recovery: plan.Recovery, Actions: describeActions(plan)}

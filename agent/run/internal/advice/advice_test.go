@@ -77,9 +77,6 @@ func TestFreeSpaceSteps(t *testing.T) {
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "names no store", met: true},
 		{name: "store not configured", bytesToFree: 300, change: func(r *Request) { r.Stores = nil },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
-		{name: "the store is on the log's disk", bytesToFree: 300, change: func(r *Request) {
-			r.Stores["vault"] = connect.Store{Kind: "directory", OnDisk: true}
-		}, steps: "nothing:100-101 media-recovery:102-103", met: true},
 		{name: "the store is external", bytesToFree: 300, change: func(r *Request) { r.Stores["vault"] = connect.Store{Kind: storecheck.ExternalKind} },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "the site must save them first", met: true},
 		{name: "another policy applies", bytesToFree: 300, change: func(r *Request) {

@@ -72,11 +72,21 @@ func (c Checker) Findings(ctx context.Context, logPath string) []finding.Finding
 	case errors.Is(err, stall.ErrHung): // the listing reports it
 	case err != nil:
 		return oneFinding(finding.StoreUnusable, "store %s is unusable: %v; an apply would archive nothing, and delete only segments that need no copy", name, err)
-	case settings.OnDisk && !slices.Contains(c.Simulated, c.Task.Target.Name):
+	case c.IsOnLogDisk(logPath):
 		return oneFinding(finding.StoreSameFilesystem,
-			"store %s may be on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
+			"store %s is on the file system of the log (same_filesystem = true), so one failure could destroy both", name)
 	}
 	return nil
+}
+
+// IsOnLogDisk reports whether the task's store is known to be on the file system of a local log.
+func (c Checker) IsOnLogDisk(logPath string) bool {
+	local, ok := c.Backends[c.Task.Store].(store.Local)
+	if !ok || logPath == "" {
+		return false
+	}
+	shares, _ := local.SharesFilesystem(logPath) // the watch reports a disk that cannot be measured
+	return shares
 }
 
 // DeletesAwaitingArchive returns the number and size of the segments whose delete action

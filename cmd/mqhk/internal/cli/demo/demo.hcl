@@ -28,19 +28,15 @@ sharing_group "QSG1" {
   }
 }
 
-# Do not use same_filesystem on a real system: a disk failure would destroy
-# both the log and its copies.
 store "receivers" {
-  kind            = "directory"
-  library         = "MQVAULT"
-  path            = "../stores/receivers"
-  same_filesystem = true
+  kind    = "directory"
+  library = "MQVAULT"
+  path    = "../stores/receivers"
 }
 
 store "extents" {
-  kind            = "directory"
-  path            = "../stores/extents"
-  same_filesystem = true
+  kind = "directory"
+  path = "../stores/extents"
 }
 
 policy "demo" {

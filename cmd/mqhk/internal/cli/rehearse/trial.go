@@ -70,7 +70,7 @@ func (t *trial) create(ctx context.Context) error {
 	}
 	config := models[t.Platform].block + "\nzone = \"UTC\"\nconnection \"sim\" {\nestate = \"estate\"\n}\n}\n"
 	for i, name := range storeNames(t.app.Override.Policy) {
-		config += fmt.Sprintf("store %q {\nkind = \"directory\"\npath = \"store%d\"\nlibrary = %q\nsame_filesystem = true\nrate = \"1TiB\"\n}\n",
+		config += fmt.Sprintf("store %q {\nkind = \"directory\"\npath = \"store%d\"\nlibrary = %q\nrate = \"1TiB\"\n}\n",
 			name, i, storeLibrary)
 		if err := acl.Mkdir(filepath.Join(t.dir, fmt.Sprint("store", i))); err != nil {
 			return err
