@@ -143,7 +143,8 @@ var language = []BlockType{{
 }, {
 	Name: "store_task", Labels: `"OPERATION"`, Parent: "`policy`", repeats: true, contains: []string{"schedule"},
 	Doc: "A store task runs `mqhk archive verify` (operation `verify`) or `mqhk archive prune` (operation `prune`) for each target of the policy, " +
-		"except on z/OS. It may have its own [schedule](#schedule). `prune` deletes copies only in mode `apply`.",
+		"except on z/OS. It may have its own [schedule](#schedule). `prune` deletes copies only in mode `apply`. " +
+		"The agent runs both operations. `mqhk run --apply` runs only `prune`.",
 	Fields: []schema.Field{
 		{Name: "store", Kind: schema.String, Doc: "Name of the store (default all that the target reads; for `prune`, those that the policy's tasks name, if any)."},
 		taskModeField, enabledField,

@@ -48,14 +48,7 @@ func (r *storeRun) perform(ctx context.Context, options run.Options) error {
 	if r.task.StoreTask.Operation == policies.VerifyStore { // it does not need the target
 		return r.verify(ctx)
 	}
-	err := r.Prune(ctx, prune.Options{Env: r.env, Target: r.target, Store: r.task.StoreTask.Store, Record: &r.rec, Lease: r.lease, CheckConfig: options.CheckConfig})
-	if err == nil || r.rec.Run.Finished != "" {
-		return err
-	}
-	if f, isStopped := options.PlannedStop(ctx, r.target); isStopped {
-		r.rec.Targets[0].Findings = append(r.rec.Targets[0].Findings, f)
-		return nil
-	}
+	_, err := r.Prune(ctx, options, r.task.StoreTask.Store, &r.rec, r.lease)
 	return err
 }
 

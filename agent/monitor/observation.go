@@ -236,6 +236,8 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 	switch a.Code {
 	case finding.CopyDamaged:
 		advice = "Put back the copies from a backup of the store. If there is no such backup, give up the copies once no recovery needs them."
+	case finding.ActionFailed: // a prune has left the copies of a retired target
+		f.Severity = finding.Warning
 	case finding.SegmentMissing:
 		f.Object = "" // as in a run, whose finding is the same problem
 		f.CheckedBy = append(f.CheckedBy, Check{Kind: checkLog})

@@ -20,6 +20,8 @@ type Record struct {
 	Run     Run      `json:"run"`
 	Targets []Target `json:"targets"`
 	Totals  Totals   `json:"totals"` // sum over Targets; not meaningful if a target has several policies
+
+	Prunes []Prune `json:"prunes,omitempty"` // only in the output of mqhk run --apply; absent if no store has copies to prune
 }
 
 // IsDryRun reports whether t, which is one of the tasks of r, could change nothing.
@@ -172,7 +174,7 @@ type Target struct {
 	Stores          []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
 	Reclaim         *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
 	Afterwards      Afterwards        `json:"afterwards,omitzero"`  // only in a dry run, and absent if there is nothing to say
-	Prunes          bool              `json:"prunes,omitempty"`     // in a dry run or with a saved plan: the policy has a separate task that deletes old copies from a store
+	Prunes          bool              `json:"prunes,omitempty"`     // in a dry run or with a saved plan: an apply of the policy, but not of a saved plan, also deletes old copies from a store
 	Totals          Totals            `json:"totals"`
 
 	// NeedsFirstRun is set in a plan that is not recorded, if an apply would only be a dry run.

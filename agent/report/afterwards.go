@@ -116,19 +116,21 @@ func (o overview) announcements() []string {
 		return fmt.Sprintf("%s: plugin %s plans again after these actions, and may then propose any action that its task allows.", targets, humanize.List(plugins))
 	})
 	add(func(t record.Target) bool { return t.Prunes }, func(plans []record.Target, _ string) string {
-		subject := "Policy " + plans[0].Policy + " also prunes"
+		subject := "policy " + plans[0].Policy
 		if names := policyNames(plans); len(names) > 1 {
-			subject = "Policies " + humanize.List(names) + " also prune"
+			subject = "policies " + humanize.List(names)
 		}
+		text := "An apply of " + subject + " also prunes old copies from the store"
 		if o.Run.Plan != "" {
-			return subject + " old copies from the store, but a saved plan never starts a prune."
+			return text + ", but a saved plan never starts a prune."
 		}
 		name := "TARGET"
 		if names := targetNames(plans); len(names) == 1 {
 			name, _ = shell.Line(names[0]) // a target's name is printable
 		}
-		return subject + " old copies from the store; `mqhk archive prune " + name + "` shows them."
+		return text + "; `mqhk archive prune " + name + "` shows them."
 	})
+	sentences = append(sentences, describePrunes(o.Prunes)...)
 	switch {
 	case o.Run.PlanExpires != "":
 		sentences = append(sentences, fmt.Sprintf("Saved plan %s", o.Run.Plan), fmt.Sprintf("It can be applied once, until %s.", o.Run.PlanExpires))

@@ -185,8 +185,12 @@ func (o overview) describeTotal() string {
 		return c.withAfterwards("", noun)
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
+	case o.DryRun && wouldPrune(o.Record):
+		return "nothing would change, but an apply also prunes the store"
 	case o.DryRun:
 		return "nothing would change"
+	case hasPruned(o.Record):
+		return "pruned the store"
 	case slices.ContainsFunc(o.Targets, hasAttemptedAction):
 		return "no change is known to have succeeded"
 	case o.Run.Outcome == "done" && len(o.Run.Skipped) == 0 && !slices.ContainsFunc(o.Targets, hasWorkLeft):
@@ -399,6 +403,8 @@ func describeChanges(rec record.Record) (mode string, changes cell) {
 		return "DRY RUN", styled(toneGood, "nothing was changed on any system.")
 	case rec.DryRun:
 		return "NOT A DRY RUN", styled(toneError, fmt.Sprintf("the record is marked as a dry run, but %s reached a system.", humanize.Count(attempted, "action")))
+	case attempted == 0 && hasPruned(rec):
+		return "APPLY", styled(toneWarning, "this run changed only the copies in a store.")
 	case total == 0:
 		return "APPLY", styled(toneWarning, "this run was allowed to change systems; no action was performed and nothing was changed.")
 	case changed > 0:

@@ -39,6 +39,8 @@ type Config struct {
 	// Windows returns the tasks in mode plan whose recovery windows bind the other tasks on a
 	// target. It may be nil.
 	Windows func(mq.Target) []WindowTask
+	// Prunes returns the value of record.Target.Prunes for a task. It may be nil.
+	Prunes func(policies.Policy, policies.Task, mq.Target) bool
 	// CheckConfig returns an error if these values may no longer match the configuration
 	// files. All actions are then blocked. It may be nil.
 	CheckConfig func() error

@@ -213,11 +213,3 @@ func (res result) mayFreeSpace() bool {
 	return !res.job.traits().Migrates && (len(res.preview.Marks) > 0 || slices.ContainsFunc(res.record.Actions, deletes))
 }
 
-// prunes reports whether the job's policy has a task that deletes copies of the job's log from a store.
-// A policy in mode plan counts, because its dry runs show what it would do in mode apply.
-func (r *runner) prunes(j job) bool {
-	isTrial := j.policy.ModeOf(j.task) != policies.Apply
-	return j.task.UsesStrategy() && len(r.Stores) > 0 && slices.ContainsFunc(j.policy.StoreTasks, func(s policies.StoreTask) bool {
-		return s.Operation == policies.PruneStore && (isTrial || s.Schedule.Mode == policies.Apply) && j.policy.AsTask(s).Matches(j.target)
-	})
-}

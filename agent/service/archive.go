@@ -192,36 +192,6 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	return append([]prune.Decision{}, decisions...), ClassifyLedgerError(err)
 }
 
-// Prune is like [Service.Prune] for a scheduled run, which has options.Record. It raises no
-// alarm, because the record shows a failure.
-func (s *Session) Prune(ctx context.Context, options prune.Options) error {
-	if !options.Record.DryRun {
-		s.pruneAllRetired(ctx, options)
-	}
-	watch, err := s.state.Ledger.Watch(ctx, options.Target.Name)
-	if err != nil || watch.Retired != nil { // without recovery points, all its copies would be unmarked
-		return err
-	}
-	options.ReadsAnything = s.readsAnythingIn
-	options.SameName = s.sameName(options.Target)
-	_, err = prune.Run(ctx, options)
-	if errors.Is(err, prune.ErrNotApplicable) {
-		return nil
-	}
-	if err == nil && !options.Record.DryRun {
-		s.recordPrune(ctx, options.Target, options.Store, nil)
-	}
-	return err
-}
-
-func (s *Session) recordPrune(ctx context.Context, target mq.Target, storeName string, failure error) {
-	checked := monitor.Pruned(storeName)
-	if len(s.state.Stores) == 1 {
-		checked = monitor.Pruned("")
-	}
-	s.recordResult(ctx, s.changeResult(ctx, target, checked, ledger.Alarm{Command: ledger.PruneCommand, Store: storeName}, failure))
-}
-
 // RestoreRequest is the input of [Service.Restore]. Exactly one of Segments, Needed
 // and For must be set.
 type RestoreRequest struct {

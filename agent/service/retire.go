@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -34,7 +35,7 @@ type RetireResult struct {
 	// Unconfirmed says why the target could not be asked whether the queue manager is gone.
 	Unconfirmed  string `json:"unconfirmed,omitempty"`
 	ConfiguredAt string `json:"configured_at,omitempty"` // FILE:LINE, if it is still in the configuration
-	// HasScheduledPrune is set if the policies make an agent delete all the marked copies.
+	// HasScheduledPrune is set if the policies make an agent or an apply delete all the marked copies.
 	HasScheduledPrune bool `json:"has_scheduled_prune,omitempty"`
 }
 
@@ -87,7 +88,7 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 	return result, ClassifyLedgerError(err)
 }
 
-// hasScheduledPrune reports whether an agent prunes a store once the retired target has left the
+// hasScheduledPrune reports whether a policy prunes a store once the retired target has left the
 // configuration. It does so only as part of the prune of another target.
 func (s *Session) hasScheduledPrune(storeName, retired string) bool {
 	for _, t := range s.Config.Targets {
@@ -256,9 +257,10 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 	return prune.RunRetired(ctx, options)
 }
 
-// pruneAllRetired is part of a scheduled prune, because no task matches a target that has left the
+// pruneSelectedRetired is part of a policy's prune, because no task matches a target that has left the
 // configuration. A failure is a warning in the record of that prune, and the next tries again.
-func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) {
+func (s *Session) pruneSelectedRetired(ctx context.Context, scheduled prune.Options) []record.Prune {
+	var results []record.Prune
 	l := s.state.Ledger
 	watches, err := l.RetiredWatches(ctx)
 	if err != nil {
@@ -267,10 +269,12 @@ func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) 
 	scheduled.Policy = scheduled.Record.Targets[0].Policy
 	for _, name := range slices.Sorted(maps.Keys(watches)) {
 		watch := watches[name]
-		if !prune.IsRetiredPruneDue(scheduled.Env, watch, timeOf(watch.Estate)) {
+		isSelected := s.selection.includesRetired(mq.Target{Name: name, Platform: watch.Platform})
+		if !isSelected || !prune.IsRetiredPruneDue(scheduled.Env, watch, timeOf(watch.Estate)) {
 			continue
 		}
-		_, err := s.pruneRetiree(ctx, name, connect.Apply, scheduled)
+		decisions, err := s.pruneRetiree(ctx, name, connect.Apply, scheduled)
+		results = append(results, countCopies(name, decisions)...)
 		switch {
 		case err == nil, errors.Is(err, errNotRetired), errors.As(err, new(*ledger.LeaseHeldError)):
 		case errors.Is(err, prune.ErrStillNeeded):
@@ -282,6 +286,16 @@ func (s *Session) pruneAllRetired(ctx context.Context, scheduled prune.Options) 
 			result.Findings = append(result.Findings, f)
 		}
 	}
+	return results
+}
+
+// includesRetired reports whether a retired target would be selected if it were still configured.
+func (s Selection) includesRetired(target mq.Target) bool {
+	if s.Source != (Source{}) {
+		return false
+	}
+	selected, _ := selectTargets([]mq.Target{target}, s.Targets) // the other patterns are for other targets
+	return len(selected) > 0
 }
 
 // RetiredAgent is the result of [Service.RetireAgent].

@@ -70,8 +70,8 @@ type RunRequest struct {
 	Lease    time.Duration // how long the lease that locks a target lasts; 0 means the default
 }
 
-// Run performs one run and records it in the ledger. After an interruption it
-// returns the record so far together with the error.
+// Run performs one run and records it in the ledger. An apply then also prunes the stores, unless
+// it applies a saved plan. After an interruption it returns the record so far together with the error.
 func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, error) {
 	if request.Lease != 0 && request.Lease < time.Second {
 		return record.Record{}, InvalidErrorf("--lease %s is less than 1s", request.Lease)
@@ -116,6 +116,9 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	result, err := run.Run(runCtx, options)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		err = fmt.Errorf("the run timed out after %s: %w", timeout, err)
+	}
+	if err == nil && request.Apply && savedPlan == nil {
+		err = sess.pruneAfterApply(ctx, &result)
 	}
 	return sess.withKnownLosses(ctx, result), classifyRunError(err)
 }

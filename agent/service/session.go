@@ -279,6 +279,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Sandbox:       s.registryFor(s.Config).SandboxStatus,
 			Constraints:   s.retentionConstraints,
 			Windows:       s.bindingWindows,
+			Prunes:        s.announcesPrune,
 			Builtins:      s.Builtins.Names(),
 			HostOf:        s.hostOf,
 			LocalDisks:    s.localDisks,

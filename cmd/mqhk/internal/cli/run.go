@@ -39,6 +39,12 @@ There are two exceptions. With --apply, a bundled policy that you name with
 --policy makes changes although its mode is "plan". A saved plan is also applied
 in any mode.
 
+After its tasks, an apply prunes the stores, if a policy of your configuration has
+store_task "prune" in mode apply. It does so for each selected target whose log it
+was able to clean. A failed prune stops no other work, but the exit status is not 0.
+A saved plan never prunes. Nor does a bundled policy, or a policy file from outside
+the configuration. A store_task "verify" is run only by the agent.
+
 With --plan, use a saved plan instead of making a new one. Without --apply, the
 saved plan is checked against the current state, and the report shows what it
 would do or why it is refused. You can repeat this check as often as you like.
@@ -102,6 +108,13 @@ func runExitError(record record.Record, failOn string) error {
 	var done, failed, incomplete bool
 	for _, skipped := range record.Run.Skipped {
 		if !skipped.AlreadyRun { // it is no failure if another agent has already run the task
+			failed = true
+			incomplete = true
+		}
+	}
+	for _, prune := range record.Prunes {
+		done = done || prune.Deleted+prune.Marked > 0
+		if prune.Error != "" {
 			failed = true
 			incomplete = true
 		}

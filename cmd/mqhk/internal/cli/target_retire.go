@@ -23,9 +23,9 @@ configuration, "mqhk status" stops listing it. Without --apply this is a dry run
 
 This command deletes nothing. After the store's grace_period (default 14 days),
 "mqhk archive prune NAME --apply" deletes the copies, even if a new queue manager
-has the same name. If the agent prunes that store on a schedule, the agent deletes
-the copies without any further command. Until the copies are deleted, --undo
-removes the marks. The history stays.
+has the same name. If a policy prunes that store, the agent or the nightly
+"mqhk run --apply" deletes the copies without any further command. Until the copies
+are deleted, --undo removes the marks. The history stays.
 
 No connection is needed. If the target is still in the configuration, mqhk first
 checks whether the queue manager exists. The command refuses a queue manager that
@@ -82,7 +82,7 @@ func writeRetirement(out *cliutil.Text, request service.RetireRequest, result se
 	}
 	out.Printf("%s is retired. To undo that: mqhk target retire %[1]s --undo\n", name)
 	if hasMarks && result.HasScheduledPrune {
-		out.Printf("After the grace period, the agent's scheduled prune deletes the marked copies. Without an agent, run: mqhk archive prune %s --apply\n", name)
+		out.Printf("After the grace period, the prune of your policy deletes the marked copies. If the agent or mqhk run has --target, run: mqhk archive prune %s --apply\n", name)
 	} else if hasMarks {
 		out.Printf("To delete the marked copies, run this after the grace period: mqhk archive prune %s --apply\n", name)
 	}

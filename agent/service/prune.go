@@ -1,0 +1,285 @@
+package service
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
+	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
+	"github.com/mqhk/mqhk/agent/run/prune"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Prune performs the prune of a policy on the session's one target, for the daemon and for
+// [Service.Run]. It first prunes the retired targets that are due. rec and lease are for
+// [prune.Options]. A standby, a circular log and a planned stop are no failure. The caller reports
+// a failure, which may come with results.
+func (s *Session) Prune(ctx context.Context, options run.Options, storeName string, rec *record.Record, lease *operation.Lease) ([]record.Prune, error) {
+	request := prune.Options{
+		Env: options.Env, Target: s.target, Store: storeName, Record: rec, Lease: lease, CheckConfig: options.CheckConfig,
+		ReadsAnything: s.readsAnythingIn, SameName: s.sameName(s.target),
+	}
+	var results []record.Prune
+	if !rec.DryRun {
+		results = s.pruneSelectedRetired(ctx, request)
+	}
+	watch, err := s.state.Ledger.Watch(ctx, s.target.Name)
+	if err != nil || watch.Retired != nil { // without recovery points, all its copies would be unmarked
+		return results, err
+	}
+	decisions, err := prune.Run(ctx, request)
+	results = append(results, countCopies(s.target.Name, decisions)...)
+	if errors.Is(err, prune.ErrNotApplicable) {
+		err = nil
+	}
+	if err == nil && !rec.DryRun {
+		s.recordPrune(ctx, s.target, storeName, nil)
+	}
+	if err != nil && rec.Run.Finished == "" {
+		if f, isStopped := options.PlannedStop(ctx, s.target); isStopped {
+			rec.Targets[0].Findings = append(rec.Targets[0].Findings, f)
+			return results, nil
+		}
+	}
+	return results, err
+}
+
+// countCopies returns a result for each store that has copies.
+func countCopies(target string, decisions []prune.Decision) []record.Prune {
+	var results []record.Prune
+	for _, inStore := range repeat.Group(decisions, func(d prune.Decision) string { return d.Copy.Store }) {
+		result := record.Prune{Target: target, Store: inStore[0].Copy.Store}
+		for _, d := range inStore {
+			switch {
+			case d.Done && d.Step == prune.Delete:
+				result.Deleted++
+				result.Bytes += d.Copy.Bytes
+			case d.Done && d.Step == prune.Mark:
+				result.Marked++
+			default:
+				result.Kept++
+			}
+		}
+		results = append(results, result)
+	}
+	return results
+}
+
+// recordPrune ends the alarms of earlier prunes or, after a failure, raises one.
+func (s *Session) recordPrune(ctx context.Context, target mq.Target, storeName string, failure error) {
+	checked := monitor.Pruned(storeName)
+	if len(s.state.Stores) == 1 {
+		checked = monitor.Pruned("")
+	}
+	s.recordResult(ctx, s.changeResult(ctx, target, checked, ledger.Alarm{Command: ledger.PruneCommand, Store: storeName}, failure))
+}
+
+// configuredPrunes returns the prunes that a policy has for a target, in any mode. A prune deletes
+// last copies, so a policy that was only named for one command has none.
+func (s *Session) configuredPrunes(policy policies.Policy, target mq.Target) []policies.StoreTask {
+	if policy.Bundled || policy.External || len(s.state.Stores) == 0 {
+		return nil
+	}
+	var tasks []policies.StoreTask
+	for _, task := range policy.StoreTasks {
+		if task.Operation == policies.PruneStore && policy.AsTask(task).Matches(target) {
+			tasks = append(tasks, task)
+		}
+	}
+	return tasks
+}
+
+// policyKeepingCopies returns the name of a policy that forbids to prune a target's copies, or "".
+func (s *Session) policyKeepingCopies(target mq.Target, storeName string) string {
+	for _, policy := range s.knownPolicies() {
+		if policy.KeepsCopies(target, storeName) {
+			return policy.Name
+		}
+	}
+	return ""
+}
+
+// announcesPrune implements [run.Config.Prunes]. A task in mode plan counts, because its dry runs
+// show what the policy would do in mode apply.
+func (s *Session) announcesPrune(policy policies.Policy, task policies.Task, target mq.Target) bool {
+	isTrial := policy.ModeOf(task) != policies.Apply
+	return task.UsesStrategy() && slices.ContainsFunc(s.configuredPrunes(policy, target), func(t policies.StoreTask) bool {
+		return (isTrial || t.Schedule.Mode == policies.Apply) && s.policyKeepingCopies(target, t.Store) == ""
+	})
+}
+
+// pruneAfterApply performs the prunes in mode apply of the selected policies, and adds their
+// results to rec, which is the record of the finished apply. It returns only the error of ctx.
+func (s *Session) pruneAfterApply(ctx context.Context, rec *record.Record) error {
+	for _, target := range s.targets.list {
+		var stores []string // two policies may prune the same store
+		for _, policy := range s.Policies {
+			for _, task := range s.configuredPrunes(policy, target) {
+				if task.Schedule.Mode != policies.Apply || slices.Contains(stores, task.Store) {
+					continue
+				}
+				stores = append(stores, task.Store)
+				s.Only(target).pruneAfterCleanUp(ctx, rec, policy, task)
+				if err := ctx.Err(); err != nil {
+					return fmt.Errorf("the prune of %s was interrupted: %w", target.Name, err)
+				}
+			}
+		}
+	}
+	return nil
+}
+
+// pruneAfterCleanUp performs one prune on the session's one target, unless its clean-up forbids that.
+func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, policy policies.Policy, task policies.StoreTask) {
+	cleanUp := s.cleanUpIn(rec)
+	if cleanUp.found(finding.Standby) {
+		s.recordPrune(ctx, s.target, task.Store, nil) // another host prunes now, so no alarm may wait for this one
+		return
+	}
+	if slices.ContainsFunc(cleanUp.results, (*record.Target).IsInPlannedStop) {
+		return
+	}
+	obstacle := cleanUp.obstacle()
+	if keeper := s.policyKeepingCopies(s.target, task.Store); keeper != "" {
+		obstacle = "policy " + keeper + " keeps all copies"
+	}
+	if obstacle != "" {
+		if s.mayHaveCopiesIn(ctx, task.Store) && !cleanUp.found(finding.CircularLog) {
+			rec.Prunes = append(rec.Prunes, record.Prune{Target: s.target.Name, Store: task.Store, LeftOut: obstacle})
+		}
+		return
+	}
+
+	results, warnings, failure := s.performPrune(ctx, policy, task)
+	rec.Prunes = append(rec.Prunes, results...)
+	if skipped, isLocked := run.SkippedBy(failure, s.target.Name, policy.Name+"/"+task.Name()); isLocked {
+		rec.Run.Skipped = append(rec.Run.Skipped, skipped)
+		return
+	}
+	if ctx.Err() != nil {
+		return
+	}
+
+	// No agent has scheduled this prune, so its problems are alarms, like those of mqhk archive prune.
+	var alarms []ledger.Alarm
+	for _, f := range warnings {
+		alarms = append(alarms, ledger.Alarm{Command: ledger.PruneCommand, Code: f.Code, Object: f.Object, Target: s.target.Name, Store: task.Store, Error: f.Message})
+	}
+	if len(alarms) > 0 {
+		s.recordResult(ctx, commandResult{alarms: alarms})
+	}
+	reported := cleanUp.results[0] // so that the report does not call the target ok
+	reported.Findings = slices.Concat(reported.Findings, warnings)
+	if failure == nil {
+		return
+	}
+	s.recordPrune(ctx, s.target, task.Store, failure)
+	reported.Findings = append(reported.Findings, s.pruneFailure(failure))
+	i := slices.IndexFunc(rec.Prunes, func(p record.Prune) bool { return p.Target == s.target.Name && p.Store == task.Store })
+	if i < 0 {
+		i = len(rec.Prunes)
+		rec.Prunes = append(rec.Prunes, record.Prune{Target: s.target.Name, Store: task.Store})
+	}
+	rec.Prunes[i].Error = failure.Error()
+}
+
+// mayHaveCopiesIn reports whether the session's one target uses a store or, if storeName is empty, any.
+func (s *Session) mayHaveCopiesIn(ctx context.Context, storeName string) bool {
+	for name := range s.state.Stores {
+		if (storeName == "" || storeName == name) && s.readsSegmentsIn(ctx, s.target, name) {
+			return true
+		}
+	}
+	return false
+}
+
+func (s *Session) pruneFailure(failure error) finding.Finding {
+	return finding.ForTarget(s.target.Name, finding.TaskFailed, "the prune failed: %v", failure).About(ledger.PruneCommand).
+		WithRemedy("Correct the cause, and run `mqhk archive prune {target} --apply`.").CompleteRemedy(s.target)
+}
+
+// performPrune calls [Session.Prune] outside the daemon. The warnings are about retired targets.
+func (s *Session) performPrune(ctx context.Context, policy policies.Policy, task policies.StoreTask) (_ []record.Prune, warnings []finding.Finding, _ error) {
+	ctx, cancel := context.WithTimeout(ctx, task.Schedule.Timeout)
+	defer cancel()
+	ctx, calls := stall.Track(ctx)
+	options := s.RunOptions(connect.Apply)
+	stopReporting := options.ReportStalls(ctx, s.target, calls)
+	defer stopReporting()
+
+	rec := options.NewRecord(s.target, prune.Task)
+	rec.Targets[0].Policy = policy.Name
+	rec.Targets[0].Task = task.Name()
+	results, err := s.Prune(ctx, options, task.Store, &rec, nil)
+	warnings = slices.DeleteFunc(rec.Targets[0].Findings, func(f finding.Finding) bool { return f.Severity == finding.Info })
+	return results, warnings, err
+}
+
+// cleanUp is what the tasks that manage the log of one target have done in an apply.
+type cleanUp struct {
+	results  []*record.Target
+	isLocked bool // another run has kept one of the tasks from starting
+}
+
+// cleanUpIn returns the clean-up of the session's one target.
+func (s *Session) cleanUpIn(rec *record.Record) cleanUp {
+	var names []string
+	for _, policy := range s.wholeSession().Policies {
+		for _, task := range tasksOn(s.target, policy) {
+			if task.UsesStrategy() {
+				names = append(names, policy.Name+"/"+task.Name)
+			}
+		}
+	}
+	var c cleanUp
+	for i := range rec.Targets {
+		t := &rec.Targets[i]
+		if t.Name == s.target.Name && slices.Contains(names, t.Policy+"/"+t.Task) {
+			c.results = append(c.results, t)
+		}
+	}
+	c.isLocked = slices.ContainsFunc(rec.Run.Skipped, func(skipped record.Skipped) bool {
+		return skipped.Target == s.target.Name && slices.Contains(names, skipped.Task)
+	})
+	return c
+}
+
+func (c cleanUp) found(code finding.Code) bool {
+	return slices.ContainsFunc(c.results, func(t *record.Target) bool { return finding.Has(t.Findings, code) })
+}
+
+// obstacle returns why no prune may follow the clean-up, or "". A failed action is no obstacle,
+// because its cause may be a full store.
+func (c cleanUp) obstacle() string {
+	if c.isLocked {
+		return "another run has locked the target"
+	}
+	isApplied := false
+	for _, t := range c.results {
+		switch {
+		case finding.Has(t.Findings, finding.FirstRun):
+			return "the first run is always a dry run"
+		case t.Error != "":
+			return "the clean-up of the log has failed"
+		case finding.Has(t.Findings, finding.StoppedOnRequest):
+			return "the clean-up of the log was interrupted"
+		case t.IsBlocked():
+			return "the clean-up of the log is blocked"
+		}
+		isApplied = isApplied || !t.IsInModePlan()
+	}
+	if !isApplied {
+		return "this run has no task in mode apply for the log"
+	}
+	return ""
+}
