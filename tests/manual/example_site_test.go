@@ -135,7 +135,7 @@ func (s *exampleSite) addTargets() {
 	if strings.Contains(s.example, `"ibmi/`) {
 		s.run("sim init ORDERS --platform ibmi --configure")
 	}
-	if strings.Contains(s.example, `policy "group"`) {
+	if strings.Contains(s.example, `policy "group"`) || strings.Contains(s.example, `policy "structures"`) {
 		s.addGroup("--configure")
 	}
 }

@@ -93,9 +93,63 @@ var (
 	unitCommand = lazyregexp.New(`(?m)^ExecStart=(.*)$`)
 )
 
+const cronHeading = "## Use cron instead of the agent"
+
+// The page's cron lines run on a simulated site with a group and a queue manager that has a store.
+func TestGoingLivePageCron(t *testing.T) {
+	testrun.Integration(t)
+	r := newPageRunner(t, "guides/going-live.md")
+	section := r.section(cronHeading)
+	var commands []string
+	for _, line := range regexp.MustCompile(`(?m)^(?:\S+ ){5}/usr/bin/(.*) --config `).FindAllStringSubmatch(section, -1) {
+		commands = append(commands, line[1])
+	}
+	blocks := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(section, -1)
+	if len(commands) != 3 || len(blocks) != 2 {
+		t.Fatalf("the page has %d cron lines and %d policies, want 3 and 2", len(commands), len(blocks))
+	}
+	nightly, hourly, weekly := commands[0], commands[1], commands[2]
+
+	r.run("mqhk sim init QSG1 --platform zos --members QM01 --backup-member QMBK --log-size 256KiB --active-logs 3 --start 2026-01-05T00:00:00 --no-sync --configure")
+	r.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --configure && mkdir -m 700 vault")
+	r.writeStepFile("mqhk.d/structures.hcl", blocks[0][1])
+	r.writeStepFile("mqhk.d/policy.hcl", strings.Replace(blocks[1][1], "\n\n", `
+  store = "vault"
+  store_task "prune" {}
+  task "archive" "extents" { unsaved = "save" }
+  task "archive" "archives" { allow = ["delete-archive-logs"] }
+`, 1))
+	r.writeStepFile("mqhk.d/store.hcl", "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\nsame_filesystem = true\n}\n")
+	r.run("mqhk sim mqsc QM01 'DEFINE QLOCAL(PRIVATE)' && mqhk sim put QM01 PRIVATE --count 1000 && mqhk sim get QM01 PRIVATE --count 1000")
+	r.run("mqhk sim mqsc QM1 'RESET QMGR TYPE(ADVANCELOG)' && mqhk sim control -- rcdmqimg -m QM1 -t all '*'")
+	r.run("mqhk sim advance 10m && mqhk note pageset-backup QSG1")
+	r.run("mqhk run # exit 3: never-backed-up")
+
+	const listArchiveLogs = "ls estate/systems/SYS1/dasd | grep QM01.ARC"
+	runHourly := func(at string) {
+		r.run("mqhk sim advance --until 2026-01-05T" + at + ":00")
+		before := r.run(listArchiveLogs)
+		r.match(hourly+" 2> log", `^APPLY \(simulated\): backed up \d+ structures?\. QSG1 is ok`)
+		r.run("! grep WRN log")
+		if after := r.run(listArchiveLogs); after != before {
+			t.Errorf("the hourly line has changed the archive logs from\n%s\nto\n%s", before, after)
+		}
+	}
+	runHourly("02:30")
+	runHourly("03:30")
+	r.run("mqhk sim advance --until 2026-01-05T04:00:00")
+	r.match(nightly+" --fail-on warning", `(?s)\nQSG1 +ok +[1-9].*QM1: the prune of store vault marked 1 copy`)
+	runHourly("04:30")
+	runHourly("05:30")
+	r.match("mqhk plan --policy nightly --target QSG1", "would delete") // the second copies are still there
+	r.run(weekly)
+	r.run("mqhk status --max-age 26h --fail-on warning")
+}
+
 func TestGoingLivePage(t *testing.T) {
 	testrun.Integration(t)
 	runner, host := newSiteRunner(t, "guides/going-live.md")
+	runner.page = strings.Replace(runner.page, runner.section(cronHeading), "", 1)
 	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
 	const monitor = "mqhk status --max-age 26h --fail-on warning"
 	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
