@@ -100,7 +100,7 @@ func TestRequestsOnMultiplatforms(t *testing.T) {
 		testrun.Slow(t)
 		s := newCountedLinux(t, "fast-startup")
 		s.expectRow("Dry run", "run", "would")
-		s.expectRow("`fast-startup`: images, copies and deletes", "run --apply", "images.*archived.*deleted")
+		s.expectRow("`fast-startup`: images, copies, deletes and a prune", "run --apply", "images.*archived.*deleted")
 	})
 }
 
