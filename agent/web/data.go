@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -62,8 +63,8 @@ type targetSummary struct {
 	SimulatedLastRun time.Time      `json:"-"`
 	LogBytes         int64          `json:"log_bytes"`
 	MigratedBytes    int64          `json:"log_migrated_bytes,omitzero"`
-	Disk             *logDisk       `json:"disk,omitempty"`
-	Holds            []service.Hold `json:"holds"` // only active ones; nil if they could not be read
+	Disk             *disk.Space    `json:"disk,omitempty"` // the file system or ASP of the log
+	Holds            []service.Hold `json:"holds"`          // only active ones; nil if they could not be read
 }
 
 // HoldsKnown reports whether the holds could be read.
@@ -71,10 +72,7 @@ func (s targetSummary) HoldsKnown() bool { return s.Holds != nil }
 
 // summarize returns the part of the summary that needs no ledger.
 func summarize(t *fleet.Target) targetSummary {
-	s := targetSummary{Target: t}
-	if t.LogSpace != nil {
-		s.Disk = &logDisk{Space: *t.LogSpace}
-	}
+	s := targetSummary{Target: t, Disk: t.LogSpace}
 	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
 	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
 	for _, task := range tasks {
@@ -92,11 +90,6 @@ func summarize(t *fleet.Target) targetSummary {
 func (h *handler) complete(ctx context.Context, s *targetSummary) error {
 	holds, err := h.daemon.ActiveHolds(ctx, s.Name)
 	s.Holds = holds
-	if err != nil || s.Disk == nil {
-		return err
-	}
-	used, err := h.daemon.Ledger().Trends(ctx, s.Name, ledger.DiskUsed)
-	s.Disk.DaysUntilFull = daysUntilFull(used, s.Disk.Space)
 	return err
 }
 

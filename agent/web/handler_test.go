@@ -241,34 +241,19 @@ func nightly(target string, night int) record.Target {
 }
 
 func TestDiskUse(t *testing.T) {
-	tests := []struct {
-		used []int64 // GiB of 100, in each night
-		want string
-	}{
-		{[]int64{40}, "no trend yet"},
-		{[]int64{40, 45}, "11 days"},
-		{[]int64{40, 41, 39, 40}, "not filling"},
-		{[]int64{10, 10, 10, 10, 20, 30, 40}, "6 days"},
-		{[]int64{60, 70, 80, 10}, "not filling"},
-		{[]int64{90, 10, 30, 50}, "2 days"},
-		{[]int64{100, 100}, "under a day"},
-	}
-	withSite(t, targetNames(len(tests)), func(s *site) {
-		for i, test := range tests {
-			for night, used := range test.used {
-				r := nightly(targetName(i), night)
-				r.LogSpace.Free = (100 - used) << 30
-				s.addRun(r)
-			}
-			s.expect("/?q="+targetName(i), 200, ">"+test.want+"<", fmt.Sprintf("</svg>%d%%", test.used[len(test.used)-1]))
+	withSite(t, targetNames(1), func(s *site) {
+		for night, used := range []int64{40, 45} { // GiB of 100
+			r := nightly("QM00000", night)
+			r.LogSpace.Free = (100 - used) << 30
+			s.addRun(r)
 		}
-		s.expect("/api/v1/fleet", 200, `"days_until_full": 11`)
-		s.expect("/targets/QM00001", 200, "11 days", "Last measured: 45 GiB", "full at 100", "Last measured: 4 GiB")
+		s.expect("/", 200, "</svg>45%")
+		s.expect("/targets/QM00000", 200, "Last measured: 45 GiB", "full at 100", "Last measured: 4 GiB")
 	})
 }
 
 // Each apply leaves the same, but the disk is fuller before each one.
-func TestForecastUsesPeaks(t *testing.T) {
+func TestDiskChartShowsPeaks(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {
 		r := nightly("QM00000", 0)
 		for night, before := range []int64{60, 70, 80} {
@@ -279,11 +264,7 @@ func TestForecastUsesPeaks(t *testing.T) {
 		}
 		r.UsedBefore = 0 // a dry run just afterwards
 		s.addRun(r)
-		s.expect("/targets/QM00000", 200, "2 days", "Last measured: 80 GiB")
-
-		r.Observed = "2026-05-03T02:30:00Z"
-		s.addRun(r)
-		s.expect("/targets/QM00000", 200, "2 days")
+		s.expect("/targets/QM00000", 200, "Last measured: 80 GiB")
 	})
 }
 

@@ -12,91 +12,16 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/core/disk"
-	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-const (
-	// Growth is measured over about three days, and at least between two nightly runs. Both
-	// periods leave room for runs that start late.
-	growthPeriod    = 68 * time.Hour
-	minGrowthPeriod = 20 * time.Hour
-	// maxDaysUntilFull stands for any longer time, and for a disk whose use does not grow.
-	maxDaysUntilFull = 365
-	// maxGraphsPerTrend limits the objects that get a chart, because a group can have 63 structures.
-	maxGraphsPerTrend = 4
-)
-
-// logDisk is the file system or ASP of a target's log.
-type logDisk struct {
-	disk.Space
-	DaysUntilFull *int `json:"days_until_full,omitempty"` // nil without enough history
-}
-
-// Forecast describes DaysUntilFull.
-func (d logDisk) Forecast() badge {
-	switch days := d.DaysUntilFull; {
-	case days == nil:
-		return badge{"no trend yet", "dim"}
-	case *days == maxDaysUntilFull:
-		return badge{"not filling", "dim"}
-	case *days == 0:
-		return badge{"under a day", "bad"}
-	case *days <= 7:
-		return badge{humanize.Count(*days, "day"), "bad"}
-	default:
-		return badge{humanize.Count(*days, "day"), ""}
-	}
-}
-
-// dailyPeaks replaces each sample with the highest of about the last day. A run soon after a
-// cleanup would otherwise hide how full the disk gets.
-func dailyPeaks(samples []ledger.Sample) []ledger.Sample {
-	peaks := slices.Clone(samples)
-	for i := range peaks {
-		for _, earlier := range slices.Backward(samples[:i]) {
-			if peaks[i].At.Sub(earlier.At) >= minGrowthPeriod {
-				break
-			}
-			peaks[i].Value = max(peaks[i].Value, earlier.Value)
-		}
-	}
-	return peaks
-}
-
-// daysUntilFull extrapolates the growth of the peaks before each run. The days count from the
-// last sample.
-func daysUntilFull(samples []ledger.Sample, space disk.Space) *int {
-	if len(samples) == 0 {
-		return nil
-	}
-	used := dailyPeaks(samples)
-	first, last := used[0], used[len(used)-1]
-	free := min(space.Free, space.Size-last.Value)
-	for _, s := range used {
-		// Growth since a cleanup must not be hidden by the higher use before it.
-		if age := last.At.Sub(s.At); age >= growthPeriod || age >= 2*minGrowthPeriod && s.Value < first.Value {
-			first = s
-		}
-	}
-	period := last.At.Sub(first.At)
-	growth := last.Value - first.Value
-	switch {
-	case free <= last.Value/100: // a full disk has stopped growing
-		return new(0)
-	case period < minGrowthPeriod:
-		return nil
-	case growth <= 0:
-		return new(maxDaysUntilFull)
-	default:
-		return new(int(min(float64(free)/float64(growth)*period.Hours()/24, maxDaysUntilFull)))
-	}
-}
+// maxGraphsPerTrend limits the objects that get a chart, because a group can have 63 structures.
+const maxGraphsPerTrend = 4
 
 // trendGauges returns the gauges that are charted: those of the log, and then those that plugins
 // have declared in runs, which are newest first.
-func trendGauges(d *logDisk, runs []*fleet.Run) []sdk.Gauge {
+func trendGauges(d *disk.Space, runs []*fleet.Run) []sdk.Gauge {
 	diskUse := sdk.Gauge{Unit: sdk.UnitBytes, Trend: sdk.Trend{Name: ledger.DiskUsed, Title: "Peak disk use"}}
 	if d != nil {
 		diskUse.Trend.Full = d.Size
