@@ -70,7 +70,8 @@ var structureCatalog = []Entry{
 	{Code: BackupMayNotFit, Severity: Warning,
 		Meaning: "The backup of a CF structure may be larger than the free space in the member's active logs. " +
 			"The member would then stall until its logs are offloaded (CSQJ111A). " +
-			"mqhk takes the backup anyway, because no application is connected to that member, or because the task sets `exceed_active_logs`.",
+			"mqhk takes the backup anyway, because no application is connected to that member, or because the task sets `exceed_active_logs`.\n\n" +
+			"A backup does not end this finding, because mqhk then checks the next backup. If that one is not taken, the finding becomes `backup-blocked`.",
 		Remedy: "Let the queues drain first, or add active logs (DEFINE LOG)."},
 	{Code: NoBackupMember, Severity: Critical,
 		Traits:   LeavesWork,

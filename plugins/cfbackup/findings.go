@@ -86,8 +86,7 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 	var found []finding.Finding
 	interval := pl.config.Duration("interval")
 	if age, ok := pl.age(plan.Backup.EndedAt); ok && plan.Backup.Taken() && age >= pl.lateAfter() {
-		f := pl.newFinding(finding.BackupLate, plan.Name, "its last backup ended at %s, %s ago; the interval is %s",
-			plan.Backup.EndedAt, formatDuration(age), formatDuration(interval))
+		f := pl.newFinding(finding.BackupLate, plan.Name, "its last backup ended at %s; the interval is %s", plan.Backup.EndedAt, formatDuration(interval))
 		found = append(found, f.WithBackupAge(age))
 	}
 	// After a failure, DISPLAY CFSTATUS keeps showing the previous backup.
@@ -106,13 +105,26 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 		}
 		found = append(found, f)
 	case backUp:
-		largest := pl.largestSize(plan)
-		if free := plan.member.free; largest > free && plan.size.Value <= free {
-			found = append(found, pl.newFinding(finding.BackupMayNotFit, plan.Name, "its backup could reach %s, but %s has %s of free active log space",
-				humanize.BytesUp(largest), plan.member.name, humanize.Bytes(free)).WithMeasurement(float64(largest), finding.Bytes))
+		found = append(found, pl.sizeFindings(plan, plan.member.free)...)
+	case postponed:
+		if free := plan.member.freeAfterOffload; free.Known {
+			found = append(found, pl.sizeFindings(plan, free.Value)...)
 		}
 	}
 	return found
+}
+
+// sizeFindings reports a structure whose backups may need more than the free bytes of their
+// member's active logs. Just after a backup little has been logged, so it assumes that the next
+// interval will be like the last.
+func (pl *planner) sizeFindings(plan structurePlan, free int64) []finding.Finding {
+	largest := pl.largestSize(plan, pl.logOfLastInterval(plan.Structure))
+	isAccepted := plan.size.Value > free && pl.config.Bool("exceed_active_logs")
+	if largest <= free || isAccepted {
+		return nil
+	}
+	return []finding.Finding{pl.newFinding(finding.BackupMayNotFit, plan.Name, "its backup could reach %s, but %s has %s of free active log space",
+		humanize.BytesUp(largest), plan.member.name, humanize.Bytes(free)).WithMeasurement(float64(largest), finding.Bytes)}
 }
 
 // backupRemedy returns the remedy for the reason code in a CSQE106E message (IBM MQ reason
@@ -162,7 +174,10 @@ func (pl *planner) memberFindings() []finding.Finding {
 		}
 	}
 	for _, m := range pl.members {
-		if m.name != pl.target.Backup && slices.ContainsFunc(pl.structures, func(plan structurePlan) bool { return plan.member.name == m.name }) {
+		takesBackup := func(plan structurePlan) bool {
+			return plan.member.name == m.name && (plan.decision == backUp || plan.decision == postponed)
+		}
+		if m.name != pl.target.Backup && slices.ContainsFunc(pl.structures, takesBackup) {
 			found = append(found, pl.newFinding(finding.FallbackMemberUsed, m.name, "it takes backups instead of the backup member: %s",
 				cmp.Or(strings.Join(problems, "; "), "that is not configured or cannot back up all structures")))
 		}
@@ -171,7 +186,7 @@ func (pl *planner) memberFindings() []finding.Finding {
 		}
 	}
 	needsMember := func(plan structurePlan) bool {
-		return plan.decision.needsBackups() && pl.whyCanWait(plan.Structure) == ""
+		return plan.decision.needsBackups() && pl.whyCanWait(plan) == ""
 	}
 	if len(problems) == len(pl.members) && slices.ContainsFunc(pl.structures, needsMember) {
 		f := finding.ForTarget(pl.group.Name, finding.NoBackupMember, "%s", cmp.Or(strings.Join(problems, "; "), "no backup member is configured"))

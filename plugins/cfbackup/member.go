@@ -11,12 +11,13 @@ import (
 
 // candidate is a member that is configured to take backups.
 type candidate struct {
-	name           string
-	problem        string // why it cannot take backups, or ""
-	free           int64  // bytes of free active log space
-	isOffloading   bool   // full active logs wait to be archived
-	isUnrecognised bool   // its free space is unknown because of an unrecognised reply
-	isDedicated    bool   // it is known to have no applications, so a full log makes only the backup wait
+	name             string
+	problem          string     // why it cannot take backups, or ""
+	free             int64      // bytes of free active log space
+	freeAfterOffload zos.Number // likewise, once its full active logs have been archived
+	isOffloading     bool       // full active logs wait to be archived
+	isUnrecognised   bool       // its free space is unknown because of an unrecognised reply
+	isDedicated      bool       // it is known to have no applications, so a full log makes only the backup wait
 }
 
 func (pl *planner) findCandidates() {
@@ -29,6 +30,7 @@ func (pl *planner) findCandidates() {
 		if m, ok := pl.group.Member(name); ok {
 			c.problem = whyNoBackups(m)
 			c.free = freeLogSpace(m).Value
+			c.freeAfterOffload = freeLogSpaceAfterOffload(*m)
 			c.isUnrecognised = m.Status == zos.MemberActive && !freeLogSpace(m).Known && pl.group.Unrecognised.Has(zos.Logs|zos.Archives|zos.BSDS)
 			c.isOffloading = m.Log.ToOffload.Value > 0
 			c.isDedicated = isDedicated(m)
@@ -131,6 +133,12 @@ func freeLogSpace(m *zos.Member) zos.Number {
 	}
 	restOfCurrent := max(100-percentFull, 0) * (size / 100)
 	return zos.KnownNumber(max(max(freeLogs(m), 0)*size+restOfCurrent-size/2, 0))
+}
+
+// freeLogSpaceAfterOffload is like [freeLogSpace], for the time when no active log waits to be archived.
+func freeLogSpaceAfterOffload(m zos.Member) zos.Number {
+	m.Log.ToOffload.Value = 0
+	return freeLogSpace(&m)
 }
 
 // maxBytes bounds the sizes that are accepted from MQ, so that sums cannot overflow.

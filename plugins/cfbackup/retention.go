@@ -20,29 +20,33 @@ import (
 // that may be lost before the next backup.
 func (pl *planner) retentionFindings() []finding.Finding {
 	var found []finding.Finding
+	interval := pl.config.Duration("interval")
 	for _, m := range pl.group.Members {
 		if f, ok := pl.checkBSDSCapacity(&m); ok {
 			found = append(found, f)
 			continue
 		}
 		lifetime, limit := archiveLifetime(m, pl.group.Observed)
+		reusesActiveLogs := pl.reusesActiveLogsWithin(&m, interval)
 		for _, s := range pl.group.Structures {
 			r, ok := pl.readiness[s.Name]
 			if !ok || r.isExplained || !s.Backup.Taken() || !slices.Contains(pl.requiredMembers(s), m.Name) {
 				continue
 			}
-			if archives, isKnown := r.archives[m.Name]; isKnown && len(archives) == 0 { // the active logs have it all
+			archives, isKnown := r.archives[m.Name]
+			if isKnown && len(archives) == 0 && !reusesActiveLogs { // the active logs have it all
 				continue
 			}
+			// A new backup ends no shortage: it is as old as the interval when the next one is due.
 			age, hasAge := pl.age(s.Backup.EndedAt)
-			if needed := age + pl.config.Duration("interval"); hasAge && limit != "" && lifetime < needed {
+			if needed := max(age, interval) + interval; hasAge && limit != "" && lifetime < needed {
 				found = append(found, pl.newFinding(finding.SegmentAtRisk, m.Name,
 					"%s keeps its archive logs for %s, but %s needs them for %s, until its next backup", limit, formatDuration(lifetime), s.Name, formatDuration(needed)).
 					WithMeasurement(lifetime.Seconds(), finding.Seconds).
 					WithRemedy("Keep the logs longer (ARCRETN, MAXARCH), or back up at least every %s.", formatDuration(max(lifetime/2, time.Minute))))
 				break
 			}
-			if name, date := pl.expiringLog(m.Name, r.archives[m.Name]); name != "" {
+			if name, date := pl.expiringLog(m.Name, archives); name != "" {
 				found = append(found, pl.newFinding(finding.SegmentAtRisk, m.Name,
 					"%s expires on %s, but %s needs it until its next backup", name, date.Format(time.DateOnly), s.Name).
 					WithRemedy("Back up the structure now, and keep the logs longer (ARCRETN, the management class)."))
@@ -53,14 +57,21 @@ func (pl *planner) retentionFindings() []finding.Finding {
 	return found
 }
 
-// checkBSDSCapacity reports a member on which the planned backups, repeated at every
-// interval, would push the log of its page set backups out of the BSDS. It uses their size,
-// because the archive rate shows this only afterwards.
+// reusesActiveLogsWithin reports whether a member fills all its active logs within a period, at the
+// rate of the last day.
+func (pl *planner) reusesActiveLogsWithin(m *zos.Member, period time.Duration) bool {
+	rate := logmap.ArchiveRateOf(m, pl.group.Observed, day)
+	return m.BSDS != nil && rate.PerHour*period.Hours() >= float64(len(m.BSDS.Active[0]))
+}
+
+// checkBSDSCapacity reports a member on which the backups, repeated at every interval, would push
+// the log of its page set backups out of the BSDS. It counts every structure of the member, whether
+// or not its backup is due. It uses their size, because the archive rate shows this only afterwards.
 func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 	var bytes float64
 	for _, plan := range pl.structures {
-		if plan.decision == backUp && plan.member.name == m.Name {
-			bytes += float64(plan.size.Value)
+		if plan.decision.needsBackups() && cmp.Or(plan.member.name, pl.target.Backup) == m.Name {
+			bytes += float64(pl.repeatedSize(plan))
 		}
 	}
 	rate := logmap.ArchiveRateOf(m, pl.group.Observed, day)
@@ -87,6 +98,39 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 		"backups of %s every %s write %.0f archive logs in %s, for which its page set backups need the log, but the BSDS lists only MAXARCH(%d)",
 		humanize.BytesUp(int64(bytes)), formatDuration(interval), entries, formatDuration(span), rate.Capacity.Value).
 		WithMeasurement(entries, finding.Count).WithRemedy("Use %s.", strings.Join(remedies, ", or ")), true
+}
+
+// repeatedSize estimates the bytes of each of a structure's coming backups. They also hold the
+// messages that came too late for the last one, if these are still in the structure.
+func (pl *planner) repeatedSize(plan structurePlan) int64 {
+	content, _ := pl.contentSize(plan.Structure)
+	return max(plan.size.Value, min(content.Value, plan.size.Value+pl.logDuringBackup(plan.Structure)))
+}
+
+// logDuringBackup returns the bytes of the logs that other members began or filled around the last
+// backup. A backup leaves out the messages of its last EXCLINT seconds, so it misses a burst at that
+// time. The log of the backup's own member does not count, because backups fill that too.
+func (pl *planner) logDuringBackup(s zos.Structure) (bytes int64) {
+	const usualDuration = time.Minute // MQ reports only the end of a backup
+	end := pl.group.Time(s.Backup.EndedAt)
+	start := end.Add(-usualDuration - pl.config.Duration("exclint"))
+	isDuring := func(t time.Time) bool { return t.After(start) && !t.After(end) }
+	for _, name := range pl.requiredMembers(s) {
+		m, ok := pl.group.Member(name)
+		if !ok || m.BSDS == nil || name == s.Backup.QueueManager || end.IsZero() {
+			continue
+		}
+		isCounted := map[bsds.RBA]bool{} // an archive log may still be an active log too
+		for _, logs := range [][]bsds.Log{m.BSDS.Active[0], m.BSDS.Archive[0]} {
+			for i := range logs {
+				if log := &logs[i]; (isDuring(log.StartTime) || isDuring(log.EndTime)) && !isCounted[log.Start] {
+					isCounted[log.Start] = true
+					bytes = min(bytes+loggedBytes(log), maxBytes)
+				}
+			}
+		}
+	}
+	return bytes
 }
 
 // pageSetLogSpan returns for how long a member's two newest page set backups need its log.

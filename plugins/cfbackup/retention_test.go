@@ -8,7 +8,24 @@ import (
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
 )
+
+// Logs that do not last for two intervals are reported just after a backup too, unless the active
+// logs have all that a recovery needs until the next one.
+func TestShortRetentionAfterBackup(t *testing.T) {
+	for interval, want := range map[time.Duration]bool{20 * time.Hour: true, time.Hour: false} {
+		g := zostest.Group(zostest.Size{Archives: 8, LogSize: 512 << 10, Traffic: 400 << 10})
+		g.Members[0].Archive = zos.Parameters{"ARCRETN": "1", "CATALOG": "YES"}
+		for i := range g.Structures {
+			setBackupAge(&g, i, time.Second)
+		}
+		found := plannerFor(t, &g, map[string]any{"interval": interval}).findings()
+		if finding.Has(found, finding.SegmentAtRisk) != want {
+			t.Errorf("every %s: got %v, want a warning: %t", interval, found, want)
+		}
+	}
+}
 
 // The MAXARCH and the interval that the warning names are the smallest that clear it.
 func TestBackupsThatFillTheBSDS(t *testing.T) {

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -38,7 +39,7 @@ type structurePlan struct {
 	reason   string
 	remedy   string     // for a blocked backup; "" means the catalog's
 	size     zos.Number // estimated bytes of the backup
-	member   candidate  // takes the backup
+	member   candidate  // takes the backup, in this run or a later one; zero if that is unknown
 }
 
 // schedule decides which structures to back up, and on which members. The oldest backups
@@ -56,20 +57,32 @@ func (pl *planner) schedule() {
 	used := map[string]int64{} // log space, by member
 	for i := range pl.structures {
 		plan := &pl.structures[i]
-		if plan.decision != backUp {
-			continue
+		if plan.decision == backUp {
+			pl.assignMember(plan, used)
 		}
-		pl.assignMember(plan, used)
-		if reason := pl.whyCanWait(plan.Structure); plan.decision == blocked && reason != "" {
-			plan.decision = postponed
-			plan.reason += "; " + reason
+		if plan.decision != backUp && plan.decision.needsBackups() {
+			plan.member = pl.expectedMember(*plan)
 		}
 	}
 }
 
+// expectedMember returns the member that will probably take a backup which this run does not take.
+// The member that took the last one counts even if it cannot take another now, because that backup
+// may have filled its active logs.
+func (pl *planner) expectedMember(plan structurePlan) candidate {
+	for _, m := range pl.members {
+		reason, _ := pl.whyCannotTake(m, plan)
+		if m.name == plan.Backup.QueueManager || m.problem == "" && reason == "" {
+			return m
+		}
+	}
+	return candidate{}
+}
+
 // whyCanWait returns why a backup that no member can take now needs no operator, or "". It
 // needs one as soon as the last backup is late or unusable.
-func (pl *planner) whyCanWait(s zos.Structure) string {
+func (pl *planner) whyCanWait(plan structurePlan) string {
+	s := plan.Structure
 	age, known := pl.age(s.Backup.EndedAt)
 	if !s.Backup.Taken() || !known || age >= pl.lateAfter() || pl.readiness[s.Name].answer == no || pl.config.Bool("recovery_set") {
 		return ""
@@ -79,10 +92,17 @@ func (pl *planner) whyCanWait(s zos.Structure) string {
 		return "the site's own backups on " + s.Backup.QueueManager + " are on time"
 	case member.isUnrecognised:
 		return unrecognisedReason
-	case member.isOffloading:
+	case member.isOffloading && pl.canTakeAfterOffload(member, plan):
 		return s.Backup.QueueManager + " is still archiving its active logs"
 	}
 	return ""
+}
+
+// canTakeAfterOffload reports whether the end of a member's offload removes what keeps it from a backup.
+func (pl *planner) canTakeAfterOffload(m candidate, plan structurePlan) bool {
+	m.free = m.freeAfterOffload.Value
+	reason, _ := pl.whyCannotTake(m, plan)
+	return reason == ""
 }
 
 // isFresh reports whether the last backup is usable and too recent to be repeated. One that the
@@ -121,46 +141,72 @@ func (pl *planner) urgency(plan structurePlan) time.Duration {
 // it fits only without the other backups of this run, it is postponed.
 func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 	if !plan.size.Known {
-		plan.decision = blocked
-		plan.reason = "the size of its backup is unknown, so it might fill the active logs"
+		pl.block(plan, "the size of its backup is unknown, so it might fill the active logs", "")
 		return
 	}
-	size := humanize.BytesUp(plan.size.Value)
 	reason := "no member can back it up"
-	largest := pl.largestSize(*plan)
-	mayExceed := pl.config.Bool("exceed_active_logs")
+	var remedy string
 	for _, m := range pl.members {
-		needed := largest // applications would wait if the estimate were too low
-		if m.isDedicated || mayExceed {
-			needed = plan.size.Value
+		if m.problem != "" {
+			continue
 		}
-		switch unreadable := pl.whyUnreadable(plan.Structure, m.name); {
-		case m.problem != "":
-		case hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name):
-			reason = m.name + " has lost connectivity to the coupling facility"
-			plan.remedy = connectivityRemedy
-		case unreadable != "":
-			reason = unreadable
-			plan.remedy = fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)
-		case plan.size.Value > m.free && !mayExceed:
-			reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", size, humanize.Bytes(m.free), m.name)
-			plan.remedy = "Drain its queues, add active logs (DEFINE LOG), or set exceed_active_logs."
-		case needed > m.free && !mayExceed:
-			reason = fmt.Sprintf("its backup could reach %s, but %s has %s of free active log space, and applications may have to wait if that fills",
-				humanize.BytesUp(needed), m.name, humanize.Bytes(m.free))
-			plan.remedy = "Drain its queues, add active logs (DEFINE LOG), take the backups on a member without applications, or set exceed_active_logs."
-		case used[m.name] > 0 && used[m.name]+needed > m.free:
+		reason, remedy = pl.whyCannotTake(m, *plan)
+		if reason != "" {
+			continue
+		}
+		needed := pl.neededSpace(m, *plan)
+		if used[m.name] > 0 && used[m.name]+needed > m.free {
 			plan.decision = postponed
-			plan.reason = fmt.Sprintf("its backup of about %s does not fit with the others of this run", size)
-			return
-		default:
-			plan.member = m
-			used[m.name] += needed
+			plan.reason = fmt.Sprintf("its backup of about %s does not fit with the others of this run", humanize.BytesUp(plan.size.Value))
 			return
 		}
+		plan.member = m
+		used[m.name] += needed
+		return
 	}
+	pl.block(plan, reason, remedy)
+}
+
+// block leaves out a backup that is due. The backup is only postponed if it can wait.
+func (pl *planner) block(plan *structurePlan, reason, remedy string) {
 	plan.decision = blocked
 	plan.reason = reason
+	plan.remedy = remedy
+	if excuse := pl.whyCanWait(*plan); excuse != "" {
+		plan.decision = postponed
+		plan.reason += "; " + excuse
+	}
+}
+
+// whyCannotTake returns why a member that is able to take backups cannot take this one, or "".
+func (pl *planner) whyCannotTake(m candidate, plan structurePlan) (reason, remedy string) {
+	if hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name) {
+		return m.name + " has lost connectivity to the coupling facility", connectivityRemedy
+	}
+	if unreadable := pl.whyUnreadable(plan.Structure, m.name); unreadable != "" {
+		return unreadable, fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)
+	}
+	if pl.config.Bool("exceed_active_logs") {
+		return "", ""
+	}
+	if plan.size.Value > m.free {
+		reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", humanize.BytesUp(plan.size.Value), humanize.Bytes(m.free), m.name)
+		return reason, "Drain its queues, add active logs (DEFINE LOG), or set exceed_active_logs."
+	}
+	if needed := pl.neededSpace(m, plan); needed > m.free {
+		reason = fmt.Sprintf("its backup could reach %s, but %s has %s of free active log space, and applications may have to wait if that fills",
+			humanize.BytesUp(needed), m.name, humanize.Bytes(m.free))
+		return reason, "Drain its queues, add active logs (DEFINE LOG), take the backups on a member without applications, or set exceed_active_logs."
+	}
+	return "", ""
+}
+
+// neededSpace returns the bytes of a member's active logs that are set aside for a backup.
+func (pl *planner) neededSpace(m candidate, plan structurePlan) int64 {
+	if m.isDedicated || pl.config.Bool("exceed_active_logs") {
+		return plan.size.Value
+	}
+	return pl.largestSize(plan, 0) // applications would wait if the estimate were too low
 }
 
 // checkState returns backUp if the structure's state allows a backup.
@@ -288,8 +334,9 @@ func (pl *planner) estimateSize(s zos.Structure) zos.Number {
 }
 
 // largestSize returns the bytes that a structure's next backup could reach. It holds no more than
-// the structure does, and grows by no more than was logged since the last one.
-func (pl *planner) largestSize(plan structurePlan) int64 {
+// the structure does, and grows by no more than was logged since the last one. That is taken to be
+// at least expectedLog bytes.
+func (pl *planner) largestSize(plan structurePlan, expectedLog int64) int64 {
 	readiness := pl.readiness[plan.Name]
 	if readiness.isExplained { // a reply that is not understood must not stop the backups
 		return plan.size.Value
@@ -297,9 +344,35 @@ func (pl *planner) largestSize(plan structurePlan) int64 {
 	content, _ := pl.contentSize(plan.Structure)
 	largest := content.Value
 	if readiness.logBytes.Known {
-		largest = min(largest, plan.size.Value+readiness.logBytes.Value)
+		largest = min(largest, plan.size.Value+max(readiness.logBytes.Value, expectedLog))
 	}
 	return max(largest, plan.size.Value)
+}
+
+// logOfLastInterval returns the bytes of log that the members which a recovery of the structure
+// needs have archived within the last interval.
+func (pl *planner) logOfLastInterval(s zos.Structure) (bytes int64) {
+	start := pl.group.Observed.Add(-pl.config.Duration("interval"))
+	for _, name := range pl.requiredMembers(s) {
+		m, ok := pl.group.Member(name)
+		if !ok || m.BSDS == nil {
+			continue
+		}
+		for i := range m.BSDS.Archive[0] {
+			if log := &m.BSDS.Archive[0][i]; log.EndTime.After(start) {
+				bytes = min(bytes+loggedBytes(log), maxBytes)
+			}
+		}
+	}
+	return bytes
+}
+
+// loggedBytes returns the length of a log data set's RBA range, or 0 if that is invalid.
+func loggedBytes(log *bsds.Log) int64 {
+	if !log.Start.Before(log.End) {
+		return 0
+	}
+	return int64(min(log.End.Value()-log.Start.Value(), maxBytes)) //nolint:gosec // bounded
 }
 
 // contentSize returns the space used in a structure and its data sets, plus 10%, and

@@ -40,8 +40,8 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 			keepsLog = true
 		case recovery.DataBackup:
 			keepsLog = inventory.Remover == recovery.ByHousekeeper && !p.Request.Storage.CanArchive
-		case recovery.Replay: // only if it has fallen behind, which it always has just after images
-			keepsLog = required.From < media.From && len(ImageResults(p.Request)) == 0
+		case recovery.Replay: // only if it has fallen behind
+			keepsLog = required.From < p.mediaPointBeforeRun(media)
 		}
 		wait := openEndedWait
 		hasEnd := required.Kind == recovery.Hold && p.Request.Storage.HoldsEndIn > 0
@@ -55,6 +55,22 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 		}
 	}
 	return forecast
+}
+
+// mediaPointBeforeRun returns where the media recovery point was before this run's images, or 0 if
+// that segment is unknown or gone. Just after images, every note is behind the new point.
+func (p Planner) mediaPointBeforeRun(media recovery.RequiredRange) recovery.Position {
+	results := ImageResults(p.Request)
+	if len(results) == 0 || results[len(results)-1].State == sdk.Retry { // they were not sent
+		return media.From
+	}
+	for _, past := range slices.Backward(p.PastPoints) {
+		if past.Kind == recovery.Media && past.Segment != media.Name {
+			segment, _ := findSegment(p.inventory(), past.Segment)
+			return segment.From
+		}
+	}
+	return 0
 }
 
 const (
@@ -155,8 +171,8 @@ func (p Planner) holdFindings(forecast holdForecast, plan sdk.SpacePlan) []findi
 	rate := humanize.Bytes(forecast.bytesPerDay)
 	reason := fmt.Sprintf("%s keeps the log until further notice; at %s a day, another week takes %s", forecast.keeper, rate, humanize.BytesUp(growth))
 	if forecast.hasEnd {
-		reason = fmt.Sprintf("%s keeps the log for %.0f more hours; at %s a day, that takes %s",
-			forecast.keeper, math.Ceil(forecast.wait.Hours()), rate, humanize.BytesUp(growth))
+		reason = fmt.Sprintf("%s keeps the log until about %s; at %s a day, that takes %s",
+			forecast.keeper, p.formatEnd(forecast.windowForecast), rate, humanize.BytesUp(growth))
 	}
 	if laterImages > 0 {
 		reason += fmt.Sprintf("; media images then need up to %s before that log can be deleted", humanize.BytesUp(plan.Images.Bytes))

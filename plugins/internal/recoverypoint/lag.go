@@ -93,7 +93,7 @@ func UnchangedSince(seen []observe.PastPoint, required recovery.RequiredRange) (
 }
 
 // FormatAge formats a duration in hours and minutes, or in days if it is two days or
-// more.
+// more. For a duration that begins or ends now, see [FormatTimeAfter].
 func FormatAge(d time.Duration) string {
 	if d >= 2*day {
 		return fmt.Sprintf("%d days", int(d/day))
@@ -103,6 +103,15 @@ func FormatAge(d time.Duration) string {
 		return "less than a minute"
 	}
 	return strings.TrimSuffix(d.String(), "0s")
+}
+
+// FormatTimeAfter formats the time that is d after now, to the minute. A finding is stored and read
+// hours later, so it gives this time and not the duration.
+func FormatTimeAfter(now time.Time, d time.Duration) string {
+	if now.IsZero() {
+		return FormatAge(d) + " after this run"
+	}
+	return now.Add(d).Truncate(time.Minute).Format(time.RFC3339)
 }
 
 // AdviseOnLag returns the findings about lagging recovery points. If a warning among those of

@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
@@ -187,6 +188,21 @@ func TestPlan(t *testing.T) {
 		plan, _ := planLog(t, keeps, free(3), func(s *logState) { s.Request.Storage.WantsOptions = true })
 		if plan.Space.Decision.Images.IsTaken() || plan.Space.ImageOption.IsTaken() {
 			t.Errorf("case %d: got %+v and the option %+v", i, plan.Space.Decision.Images, plan.Space.ImageOption)
+		}
+	}
+}
+
+// Images do not end the warning about a replay that has fallen behind, nor do they cause it.
+func TestReplayForecastAfterImages(t *testing.T) {
+	for replayIn, want := range map[int]bool{2: true, 3: false} {
+		plan, _ := planLog(t, func(s *logState) {
+			s.Required = []recovery.RequiredRange{rangeFrom(recovery.Restart, 10), rangeFrom(recovery.Media, 9), rangeFrom(recovery.Replay, replayIn)}
+			s.PastPoints = []observe.PastPoint{{Kind: recovery.Media, Segment: mq.ExtentName(3)}, {Kind: recovery.Media, Segment: mq.ExtentName(9)}}
+			s.Request.PreviousResults = []sdk.Result{{Action: "command-1", State: sdk.Done}}
+			s.Request.Storage.Images.LogSamples = []sdk.LogSample{{Bytes: 20 * extent, Period: day}}
+		})
+		if got := finding.Has(plan.Findings, finding.DiskFilling); got != want {
+			t.Errorf("replay in extent %d: got %v, want a warning: %t", replayIn, plan.Findings, want)
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package recoverypoint
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"time"
@@ -19,6 +20,13 @@ type windowForecast struct {
 }
 
 func (f windowForecast) growth() int64 { return int64(float64(f.bytesPerDay) * f.wait.Hours() / 24) }
+
+// formatEnd returns the time at which the wait of a forecast ends. Holds and recovery windows end by
+// the agent's clock.
+func (p Planner) formatEnd(forecast windowForecast) string {
+	now := cmp.Or(p.inventory().Backups.Now, p.inventory().Observed)
+	return FormatTimeAfter(now, forecast.wait)
+}
 
 // forecastWindow returns the forecast for the log that stays after the given number of removals.
 func (p Planner) forecastWindow(removals int) windowForecast {
@@ -73,8 +81,8 @@ func (p Planner) windowFindings(forecast windowForecast, steps space.Decision) [
 	if log.Size == 0 || growth == 0 || forecast.wait <= day || lacking <= 0 {
 		return nil
 	}
-	reason := fmt.Sprintf("the recovery window releases no log for %s; at %s a day, that takes %s",
-		FormatAge(forecast.wait), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(growth))
+	reason := fmt.Sprintf("the recovery window releases no log until about %s; at %s a day, that takes %s",
+		p.formatEnd(forecast), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(growth))
 	return []finding.Finding{log.Forecast(p.Request.Target.Name, reason).About(finding.RecoveryWindow).
 		WithRemedy("Enlarge the disk by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
 }
