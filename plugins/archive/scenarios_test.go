@@ -152,7 +152,7 @@ func TestScenarioMessages(t *testing.T) {
 		want string
 	}{
 		{"media_lag.mqt", finding.MediaPointNotMoving, "QM1: the media recovery point is 57 extents behind the current extent (S0000000.LOG, MEDIALOG"},
-		{"media_lag.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00 (137 days)"},
+		{"media_lag.mqt", finding.MediaPointNotMoving, "no run has seen it move, and the queue manager was created at 2026-01-10T08:00:00+01:00"},
 		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: the media recovery point is kept at S0000000.LOG by queue ORDERS.PARKED (depth 418)"},
 		{"media_lag.mqt", finding.RecoveryPointPinned, "QM1: queues with no media image since the oldest extent: ORDERS.PARKED (depth 418)"},
 		{"media_lag_automatic.mqt", finding.DeletionSkipped, "QM1: LogManagement=Automatic: the queue manager removes and reuses extents itself, regardless of the conservative strategy"},

@@ -150,7 +150,7 @@ func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind i
 	// publish both points again, and a single receiver makes them due only at that age.
 	awaitsImages := images.explainsLag && isBehindForLessThan(maxAge) || images.isRecorded && behind == 1
 	if known && maxAge > 0 && age > maxAge && !awaitsImages {
-		text += fmt.Sprintf("; its journal entry is %s old", recoverypoint.FormatAge(age))
+		text += "; its journal entry was written at " + entryTime(state, required).WholeSeconds().String()
 		if since, ok := recoverypoint.UnchangedSince(state.PastPoints, required); ok {
 			text += fmt.Sprintf(" and it has not moved since %s", since.Format(time.RFC3339))
 		}
@@ -201,20 +201,25 @@ func pointName(kind recovery.RangeKind) string {
 }
 
 // entryAge returns the age of a recovery point's journal entry by the target's clock.
+func entryAge(state ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
+	written := entryTime(state, required)
+	observed := state.Inventory.Observed
+	if written.IsZero() || observed.IsZero() {
+		return 0, false
+	}
+	return mq.LocalTimestamp(observed).Sub(written.Time), true
+}
+
+// entryTime returns the local time of a recovery point's journal entry, or zero if it is unknown.
 // DISPLAY QMSTATUS names only a receiver (RECLOG, MEDIALOG) and gives no time. In that
 // case the time comes from MQ's data object AMQJRNINF (the range of kind
 // [recovery.Published]), if that refers to the same receiver.
-func entryAge(state ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
+func entryTime(state ibmi.JournalState, required recovery.RequiredRange) mq.Timestamp {
 	entryTimeText := required.Entry
 	for _, other := range state.Inventory.Required {
 		if entryTimeText == "" && other.Kind == recovery.Published && other.From == required.From {
 			entryTimeText = other.Entry
 		}
 	}
-	entryTime, err := mq.ParseTimestamp(entryTimeText)
-	observed := state.Inventory.Observed
-	if err != nil || entryTime.IsZero() || observed.IsZero() {
-		return 0, false
-	}
-	return mq.LocalTimestamp(observed).Sub(entryTime.Time), true
+	return mq.TimestampOrZero(entryTimeText)
 }

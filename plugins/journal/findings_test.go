@@ -54,16 +54,16 @@ func TestFindings(t *testing.T) {
 			"recovery-point-pinned: the startup recovery point is kept at AMQA000003 by unit of work of connection A1B2 (order.exe, started 2026-05-27 14.30.00)",
 			"media-point-not-moving: ", "recovery-point-pinned: the media recovery point"}},
 		{"the recovery point is older than lag_warning_age", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"lag_warning_age": 13 * time.Hour}, []string{
-			"media-point-not-moving: the recovery point is 3 receivers behind the attached receiver (AMQA000003, AMQJRNINF in QMQM1); its journal entry is 13h30m old", "recovery-point-pinned: the media recovery point"}},
+			"media-point-not-moving: the recovery point is 3 receivers behind the attached receiver (AMQA000003, AMQJRNINF in QMQM1); its journal entry was written at 2026-05-27 12:30:00", "recovery-point-pinned: the media recovery point"}},
 		{"the recovery point is days old", edit(t, ordersTranscript, "CLOCK 2026-05-28", "CLOCK 2026-06-08"), nil, []string{
-			"media-point-not-moving: MEDIALOG of DISPLAY QMSTATUS); its journal entry is 11 days old", "recovery-point-pinned: the media recovery point"}},
+			"media-point-not-moving: MEDIALOG of DISPLAY QMSTATUS); its journal entry was written at 2026-05-27 12:30:00", "recovery-point-pinned: the media recovery point"}},
 		{"the recovery point is exactly as old as lag_warning_age", edit(t, ordersTranscript, ">>> MQSC QM1: DISPLAY QMSTATUS\nQMNAME(QM1) STATUS(RUNNING) RECLOG(AMQA000005) MEDIALOG(AMQA000003)\n", ""), map[string]any{"lag_warning_age": 13*time.Hour + 30*time.Minute}, nil},
 		{"an old recovery point is in the attached receiver", edit(t, edit(t, ordersTranscript, "AMQA000003QMQM1     20260527123000000",
 			"AMQA000006QMQM1     20260527153000000"), "RECLOG(AMQA000005) MEDIALOG(AMQA000003)", ""), map[string]any{"lag_warning_age": time.Hour}, nil},
 		{"the current time is unknown", strings.Replace(ordersTranscript, ">>> CLOCK 2026-05-28T02:00:00+02:00\n", "", 1), map[string]any{"lag_warning_age": time.Hour}, nil},
 		{"earlier runs show since when the recovery point has not moved", ordersTranscript + ">>> SQL QM1: QSYS2.MESSAGE_QUEUE_INFO\nMESSAGE_ID,MESSAGE_TIMESTAMP,MESSAGE_TOKENS\nAMQ7462,2026-05-27-16.00.00,AMQA000003QMQM1     20260527123000000\nAMQ7460,2026-05-27-16.00.00,AMQA000005QMQM1     20260527143000000\n" +
 			historyHeader + "2026-05-26T20:00:00Z,media,QMQM1,AMQA000002,\n2026-05-27T21:00:00Z,restart,QMQM1,AMQA000005,\n2026-05-27T20:00:00Z,media,QMQM1,AMQA000003,\n", map[string]any{"lag_warning_age": 13 * time.Hour}, []string{
-			"media-point-not-moving: its journal entry is 13h30m old and it has not moved since 2026-05-27T20:00:00Z",
+			"media-point-not-moving: its journal entry was written at 2026-05-27 12:30:00 and it has not moved since 2026-05-27T20:00:00Z",
 			"recovery-point-pinned: "}},
 		{"with a limit of one receiver, only the media recovery point lags", ordersTranscript, map[string]any{"lag_warning_segments": int64(1)}, []string{"media-point-not-moving: ", "recovery-point-pinned: "}},
 	}

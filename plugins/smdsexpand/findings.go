@@ -3,6 +3,7 @@ package smdsexpand
 import (
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -96,6 +97,7 @@ func (d *dataSet) checkSpace() {
 		d.add(f)
 	}
 	forecast := d.bytes(d.forecastBlocks())
+	forecastDate := d.group.Observed.Add(horizon).Format(time.DateOnly)
 	largest := d.guaranteedSize()
 	needed := sizing.SizeToHold(forecast.Value)
 	mustGrow := forecast.Known && d.size.Known && needed > d.size.Value
@@ -113,14 +115,14 @@ func (d *dataSet) checkSpace() {
 	case percent.Value >= fillingPercent && obstacle != "":
 		addUsage(d.newFinding(finding.DataSetCapacityLow, "%d%% is in use, and it cannot expand: %s", percent.Value, obstacle).WithRemedy("%s", d.growthRemedy()))
 	case mustGrow && largest.Known && needed > largest.Value:
-		addUsage(d.newFinding(finding.DataSetCapacityLow, "the forecast needs %s within a week, but it may not grow beyond %s",
-			humanize.Bytes(needed), humanize.Bytes(largest.Value)).WithRemedy("%s", d.growthRemedy()))
+		addUsage(d.newFinding(finding.DataSetCapacityLow, "the forecast needs %s by %s, but it may not grow beyond %s",
+			humanize.Bytes(needed), forecastDate, humanize.Bytes(largest.Value)).WithRemedy("%s", d.growthRemedy()))
 	case d.headroom.known && d.headroom.left <= fewExtents:
 		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetCapacityLow, "it has %s left", humanize.Count(d.headroom.left, "extent"))).WithRemedy("%s", d.reallocateRemedy()))
 	case percent.Value >= fillingPercent:
 		addUsage(d.newFinding(finding.DataSetFilling, "%d%% is in use; it expands at %d%%", percent.Value, sizing.ExpandPercent))
 	case mustGrow:
-		addUsage(d.newFinding(finding.DataSetFilling, "the forecast needs %s within a week, so it will expand", humanize.Bytes(needed)))
+		addUsage(d.newFinding(finding.DataSetFilling, "the forecast needs %s by %s, so it will expand", humanize.Bytes(needed), forecastDate))
 	}
 }
 
@@ -147,7 +149,7 @@ func (d *dataSet) checkBuffers() {
 		remedy := "Issue `" + d.alterCommand("DSBUFS", buffers) + "`."
 		switch {
 		case d.isShortOfStorage:
-			remedy = "Add no buffers yet: " + d.Owner + " was short of storage in the last day (CSQY224I, CSQY225E). Ask your z/OS system programmer to check its MEMLIMIT."
+			remedy = "Add no buffers yet: " + d.Owner + " has recently been short of storage (CSQY224I, CSQY225E). Ask your z/OS system programmer to check its MEMLIMIT."
 		case buffers == d.buffers.Value:
 			remedy = "More buffers would exceed MQ's limit, or max_buffer_storage, which all structures of " + d.Owner + " share. " +
 				"Ask your z/OS system programmer before you raise the setting."

@@ -53,7 +53,7 @@ func TestPlan(t *testing.T) {
 		"more buffers":           {alter, nil, list{"planned QMBK ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(112)", "!DSEXPAND(YES)"}},
 		"some more buffers":      {map[string]any{"alter_buffers": true, "max_buffer_storage": int64(51 << 20)}, nil, list{"planned QMBK ALTER SMDS(QMBK) CFSTRUCT(APPSTR1) DSBUFS(104)"}},
 		"too much storage":       {map[string]any{"alter_buffers": true, "max_buffer_storage": int64(20 << 20)}, nil, list{"!planned", "APPSTR1/QMA1: DSBUFS(100) uses 25.0 MiB"}},
-		"short of storage":       {alter, list{syslog, syslog + "CSQY225E !QMBK CSQSCTL Queue manager is critically short of local storage above the bar\n"}, list{"!planned", "QMBK was short of storage"}},
+		"short of storage":       {alter, list{syslog, syslog + "CSQY225E !QMBK CSQSCTL Queue manager is critically short of local storage above the bar\n"}, list{"!planned", "QMBK has recently been short of storage"}},
 		"another is short":       {alter, undated("CSQY224I"), list{"planned QMBK"}},
 		"no request waited":      {alter, list{"12%     -12    3%", "12%       0    0%"}, list{"!planned", "!buffers-misconfigured"}},
 		"one wait":               {nil, list{"12%     -12    3%", "12%      -1    1%"}, list{"info buffers-misconfigured APPSTR1/QMBK"}},

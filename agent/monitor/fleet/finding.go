@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/core/finding"
@@ -15,6 +16,9 @@ type Finding struct {
 	Target string `json:"target,omitempty"`
 	Task   string `json:"task,omitempty"`
 	Run    string `json:"run,omitempty"` // ID of the run that reported it
+	// Observed is when that run made the message, by the clock of [Target.Now]. A recheck that finds
+	// the same problem is not recorded, so this may be hours before [Target.Observed].
+	Observed time.Time `json:"observed,omitzero"`
 	finding.Finding
 	NeedsApply bool `json:"needs_apply,omitempty"` // a dry run cannot end it
 	// Related are its copies from other tasks, and its effects; see [Group].

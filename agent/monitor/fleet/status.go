@@ -232,6 +232,7 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 	if source.Task == "" {
 		return described
 	}
+	described.Observed = source.At
 	scheduled := slices.DeleteFunc(slices.Clone(tasks), func(t expectedTask) bool { return !t.isScheduled() })
 	if task, ok := checkingTask(open.Found, source.Task, scheduled); ok {
 		described.checkedBy = task.entry.Name

@@ -262,7 +262,7 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 				text += fmt.Sprintf(" (and %d similar)", len(similar)-1)
 			}
 			if f.Run != "" {
-				text += " (run " + f.Run + ")"
+				text += " (" + describeRun(f) + ")"
 			}
 			out.Statusf(stateStatus(monitor.StateOf(f.Severity, true)), " %s\n", report.Printable(strings.ReplaceAll(text, "\n", "; ")))
 		}
@@ -273,6 +273,15 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 			writeEffects(out, f, verbose)
 		}
 	}
+}
+
+// describeRun names the run that reported a finding. The column OBSERVED has the time of the last
+// watch, which does not apply to the finding's message.
+func describeRun(f fleet.Finding) string {
+	if f.Observed.IsZero() {
+		return "run " + f.Run
+	}
+	return "as of " + monitor.FormatTime(f.Observed) + ", run " + f.Run
 }
 
 // groupSimilar returns the findings of each line. Those of one task and code share a line only if

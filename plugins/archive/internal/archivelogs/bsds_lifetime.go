@@ -112,8 +112,8 @@ func (p *planner) bsdsFindings(log *archives.Log, needs needs, estimate bsdsLife
 			}
 			entries := float64(used) + math.Ceil(n.remaining.Hours()*forecast.perHour)
 			return []finding.Finding{p.newFinding(finding.SegmentAtRisk,
-				"%s: the BSDS has room for %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten in %s; %s",
-				log.Member, estimate.Capacity.Value, used, perDay(forecast.perHour), cmp.Or(recoverypoint.FormatAge(left), "0s"), p.describeNeed(n)).
+				"%s: the BSDS has room for %d archive logs per copy, and recovery needs %d; at %s archive logs a day, a needed entry is overwritten at about %s; %s",
+				log.Member, estimate.Capacity.Value, used, perDay(forecast.perHour), recoverypoint.FormatTimeAfter(p.group.Observed, left), p.describeNeed(n)).
 				About(log.Member).WithSeverity(forecast.severity).WithMeasurement(left.Seconds(), finding.Seconds).
 				WithRemedy("%s", n.remedy(fmt.Sprintf("the BSDS needs %.0f entries: "+
 					"raise MAXARCH (at most 1000: SET LOG, CSQ6LOGP), use larger active logs, or back up the page sets more often.", entries)))}

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 )
 
 // need is a range of the log on which the site relies, with an estimate of when that ends. For
@@ -151,7 +152,7 @@ func (p *planner) describeNeed(n need) string {
 	if n.event == "" {
 		return text + " for an unknown time"
 	}
-	return fmt.Sprintf("%s until %s, about %s", text, n.event, p.group.Now.Add(n.remaining).Format("2006-01-02 15:04"))
+	return fmt.Sprintf("%s until %s, about %s", text, n.event, recoverypoint.FormatTimeAfter(p.group.Observed, n.remaining))
 }
 
 var rangeKindNames = map[recovery.RangeKind]string{

@@ -52,7 +52,7 @@ func (p *planner) latePageSetFindings() []finding.Finding {
 		age := p.group.Observed.Sub(backups[0])
 		limit := p.pageSetAgeLimit(backups)
 		if age > limit {
-			late = append(late, fmt.Sprintf("%s %s ago (limit: %s)", m.Name, recoverypoint.FormatAge(age), recoverypoint.FormatAge(limit)))
+			late = append(late, fmt.Sprintf("%s at %s (late after %s)", m.Name, backups[0].Format(time.RFC3339), recoverypoint.FormatAge(limit)))
 			oldest = max(oldest, age)
 		}
 	}

@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/plugins/internal/recoverypoint"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -132,7 +131,7 @@ func (p *planner) logObject(logIndex int, pruned, unneeded dataSetCount) sdk.Obj
 	}
 	attrs.add("bsds_lifetime", lifetime.formatLifetime())
 	if lifetime.hasBackup {
-		attrs.add("oldest_backup", lifetime.oldestBackup+", "+recoverypoint.FormatAge(lifetime.backupAge)+" ago")
+		attrs.add("oldest_backup", lifetime.oldestBackup)
 	}
 	rbaWidth := bsds.Width6
 	if m, ok := p.group.Member(log.Member); ok {

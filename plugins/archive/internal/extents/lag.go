@@ -128,12 +128,11 @@ func (p planner) checkLag(point recovery.RequiredRange, extentsBehind int) (stri
 	isStalled := false
 	switch {
 	case hasHistory:
-		text += fmt.Sprintf("; it has not moved since %s (%s)", unchangedSince.Format(time.RFC3339), recoverypoint.FormatAge(p.age(unchangedSince)))
+		text += "; it has not moved since " + unchangedSince.Format(time.RFC3339)
 		maxAge := p.request.Config.Duration("lag_warning_age")
 		isStalled = p.age(unchangedSince) > maxAge && !p.wasWrittenWithin(point.Name, maxAge)
 	case mayBeAtLogStart:
-		text += fmt.Sprintf("; no run has seen it move, and the queue manager was created at %s (%s)",
-			p.formatCreated(created), recoverypoint.FormatAge(p.age(created)))
+		text += "; no run has seen it move, and the queue manager was created at " + p.formatCreated(created)
 	}
 	isExpected := point.Kind == recovery.Media && p.imagesOnSchedule
 	return text, extentsBehind > 0 && isStalled || !isExpected && int64(extentsBehind) > p.request.Config.Int("lag_warning_segments")
