@@ -333,3 +333,20 @@ func TestFreeLogSpace(t *testing.T) {
 		})
 	}
 }
+
+// The offload that follows the backups of other structures does not excuse a backup that would
+// not fit after it either.
+func TestOffloadExcusesOnlyBackupThatFits(t *testing.T) {
+	for excess, want := range map[int64]bool{0: false, 1: true} {
+		g := newGroup()
+		setBackupAge(&g, 0, time.Hour)
+		member := &g.Members[2]
+		g.Structures[0].SizeMaxKB = zos.Number{}
+		g.Structures[0].Backup.SizeMB = zos.KnownNumber(freeLogSpaceAfterOffload(*member).Value>>20 - 1 + excess)
+		member.Log.ToOffload = zos.KnownNumber(1)
+		found := plannerFor(t, &g, nil).findings()
+		if finding.Has(found, finding.BackupBlocked) != want {
+			t.Errorf("%d MiB too large: got %v, want it blocked: %t", excess, found, want)
+		}
+	}
+}
