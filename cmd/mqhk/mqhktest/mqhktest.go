@@ -39,6 +39,9 @@ func ProcessBuiltins() service.Builtins { return builtin.Plugins(cliutil.Version
 // Commands returns the root of the command tree.
 func Commands() *cobra.Command { return cli.Commands() }
 
+// App is the global flags and the service of a command line.
+type App = cliutil.App
+
 // NewApp returns the global flags and the service of a command line, for a test that must
 // control the agent's clock or act between two of its steps. Output is discarded.
 func NewApp() *cliutil.App { return cliutil.NewApp(build, io.Discard, io.Discard) }

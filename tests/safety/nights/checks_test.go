@@ -12,23 +12,52 @@ import (
 
 // report is the part of a JSON report that an approver relies on, under the names in the manual.
 type report struct {
-	Targets []struct {
-		Name, Error string
-		Segments    []struct {
-			Name, Verdict, Afterwards, State string
-		}
-		Actions []struct {
-			Kind  string
-			Files []struct{ Name string }
-		}
-		Findings   []finding
-		Afterwards struct {
-			ArchivesNewLog bool `json:"archives_new_log"`
-		}
-	}
+	DryRun  bool `json:"dry_run"`
+	Run     struct{ ID string }
+	Totals  totals
+	Targets []task
+	Prunes  []struct{ Deleted int64 }
 }
 
-type finding struct{ Code, Severity string }
+// task is the result of one task on one target.
+type task struct {
+	Name, Policy, Task, Error string
+	Observed                  string
+	Segments                  []struct {
+		Name, Verdict, Afterwards, State, Result string
+		Bytes                                    int64
+	}
+	Actions []struct {
+		Kind  string
+		Files []struct{ Name string }
+	}
+	Findings   []finding
+	Afterwards struct {
+		ArchivesNewLog bool `json:"archives_new_log"`
+	}
+	Prunes   bool
+	Totals   totals
+	ReadBack *struct {
+		Segments, Bytes, Deleted int64
+		BytesFreed               int64 `json:"bytes_freed"`
+	} `json:"read_back"`
+}
+
+func (t task) fullName() string { return t.Policy + "/" + t.Task }
+
+func (t task) managesLog() bool {
+	return t.Task == "extents" || t.Task == "receivers" || t.Task == "archives"
+}
+
+type totals struct {
+	Delete, Archive, Migrated int64
+	RemovedByMQ               int64 `json:"removed_by_mq"`
+	BytesFreed                int64 `json:"bytes_freed"`
+	BytesKept                 int64 `json:"bytes_kept"`
+	BytesMigrated             int64 `json:"bytes_migrated"`
+}
+
+type finding struct{ Code, Severity, Object, Message string }
 
 func (r report) hasFinding(codes ...string) bool {
 	for _, t := range r.Targets {
@@ -67,12 +96,14 @@ type promise struct {
 	hasData        set // all that the plan lists with log data
 	deletesFiles   set
 	archivesNewLog set // by target
+	prunes         set // by target
 }
 
 func (n *night) readPlan() promise {
-	p := promise{removes: set{}, marks: set{}, archives: set{}, hasData: set{}, deletesFiles: set{}, archivesNewLog: set{}}
+	p := promise{removes: set{}, marks: set{}, archives: set{}, hasData: set{}, deletesFiles: set{}, archivesNewLog: set{}, prunes: set{}}
 	for _, t := range n.plan.Targets {
 		p.archivesNewLog[t.Name] = p.archivesNewLog[t.Name] || t.Afterwards.ArchivesNewLog
+		p.prunes[t.Name] = p.prunes[t.Name] || t.Prunes && !n.isSaved
 		lacksOptIn := slices.ContainsFunc(t.Findings, func(f finding) bool { return f.Code == "opt-in-required" })
 		for _, s := range t.Segments {
 			name := t.Name + "/" + s.Name
@@ -185,8 +216,11 @@ func (n *night) checkStore() {
 			n.fault("%s was archived, but the plan does not say so", name)
 		}
 	}
-	if lost := n.before.stored.without(n.after.stored); len(lost) > 0 {
-		n.fault("the store has lost %v", lost)
+	for _, path := range n.before.stored.without(n.after.stored) {
+		target, _, isCopy := strings.Cut(strings.TrimPrefix(path, "/vault/"), ".qm/")
+		if !isCopy || !n.promise.prunes[target] {
+			n.fault("the store has lost %s, but the plan announces no prune", path)
+		}
 	}
 	if n.promise.archivesNewLog["QM1"] && !strings.Contains(n.text, "the log that the media images write") {
 		n.fault("the text of the plan does not announce the new log")

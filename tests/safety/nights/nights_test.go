@@ -24,14 +24,31 @@ const nightsPerSite = 6
 
 func TestMain(m *testing.M) { harness.Main(m) }
 
-// Site number n depends only on n and the seed.
-func TestPlanCoversApply(t *testing.T) {
-	first, last := 1, testrun.Pick(2*len(kinds), 200)
-	if *sitesFlag != "" {
+// siteNumbers returns the sites to play. Site number n depends only on n and the seed.
+func siteNumbers(t *testing.T, sample []int, nightly int) []int {
+	first, last := 1, nightly
+	switch {
+	case *sitesFlag != "":
 		if _, err := fmt.Sscanf(*sitesFlag, "%d-%d", &first, &last); err != nil {
 			t.Fatalf("-sites %s: %v; use FIRST-LAST", *sitesFlag, err)
 		}
+	case !testrun.Nightly():
+		return sample
 	}
+	var numbers []int
+	for n := first; n <= last; n++ {
+		numbers = append(numbers, n)
+	}
+	return numbers
+}
+
+// smallBSDSSite is the number of the first site with a small MAXARCH.
+const smallBSDSSite = 24
+
+func TestPlanCoversApply(t *testing.T) {
+	t.Parallel()
+	checked := newTally(t, "JSON report", "plan", "text report", "verbose report", "markdown report", "html report",
+		"history", "history deletions", "status", "summary", "resolved")
 	var mu sync.Mutex
 	counts := map[string]int{}
 	t.Cleanup(func() {
@@ -42,11 +59,11 @@ func TestPlanCoversApply(t *testing.T) {
 			}
 		}
 	})
-	for number := first; number <= last; number++ {
+	for _, number := range siteNumbers(t, []int{1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11, 12, 13, 14, smallBSDSSite}, 200) {
 		t.Run(fmt.Sprint(number), func(t *testing.T) {
 			t.Parallel()
 			r := testrun.Rand(number)
-			s := newSite(t, drawDesign(number, r), r)
+			s := newSite(t, drawDesign(number, r), r, checked)
 			for i := range nightsPerSite {
 				s.passDay(i)
 				n := s.playNight()
@@ -61,9 +78,29 @@ func TestPlanCoversApply(t *testing.T) {
 				if len(n.faults) > 0 {
 					t.Fatalf("night %d: %s\n%s", i+1, strings.Join(n.faults, "\n"), n.text)
 				}
+				s.checkBooksOf(n)
+				s.stopIfWrong(i + 1)
 			}
+			s.checkHistory()
+			s.checkSummary()
+			s.stopIfWrong(nightsPerSite)
 		})
 	}
+}
+
+// checkBooksOf compares the figures of a night under cron with its files.
+func (s *site) checkBooksOf(n *night) {
+	if !n.hasWaited {
+		s.checkPlannedSize(n.plan, n.before)
+	}
+	if n.apply.Run.ID == "" { // there was nothing to save
+		return
+	}
+	run := s.book(n.apply, n.before, n.after)
+	s.checkJSON("JSON report", n.apply, run)
+	s.checkPrunes(n.apply, run)
+	s.checkReports(run)
+	s.checkStatus()
 }
 
 // nightKinds are counted. Each night is of one of the first three kinds. The others show that the checks
@@ -77,33 +114,57 @@ var nightKinds = []struct {
 	{"wrong", func(n *night) bool { return len(n.faults) > 0 }},
 	{"with a bound that must be useful", func(n *night) bool { return n.mustBeUseful }},
 	{"with new copies", func(n *night) bool { return len(n.after.copies) > len(n.before.copies) }},
+	{"on which copies were pruned", func(n *night) bool { return len(n.before.copies.without(n.after.copies)) > 0 }},
 	{"on which MQ has removed marked extents", func(n *night) bool { return !n.isDeletedByMQHK() && n.removesMarked() }},
 	{"on which marked archive logs were removed", func(n *night) bool { return n.kind == "zos" && n.removesMarked() }},
 	{"on which a saved plan has removed marked segments hours later", func(n *night) bool { return n.hasWaited && n.removesMarked() }},
 }
 
-// passDay lets the day before a night pass, with the work of the site's operators. None records images.
-func (s *site) passDay(day int) {
-	s.sim("advance", "12h")
-	if day == 0 {
-		_, _ = s.mqhk("run") // the first run, whatever it finds
-	}
+// A chore is work of the site's operators, some hours after the start of a day.
+type chore struct {
+	hour int
+	do   func()
+}
+
+// chores returns the work of a day, in order. No operator records images.
+func (s *site) chores(day int) []chore {
+	var chores []chore
 	switch {
+	case day == 0:
+		chores = append(chores, chore{12, func() { _, _ = s.mqhk("run") }}) // the first run, whatever it finds
 	case s.hasHold && day == 2:
-		_, _ = s.mqhk(s.holdCommand()...) // a queue manager that removes extents itself causes a warning
+		chores = append(chores, chore{12, func() { _, _ = s.mqhk(s.holdCommand()...) }}) // a queue manager that removes extents itself causes a warning
 	case s.hasNote && day == 1 && s.kind != "zos":
-		_, _ = s.mqhk("note", "data-backup", "QM1", "weekly") // likewise
+		chores = append(chores, chore{12, func() { _, _ = s.mqhk("note", "data-backup", "QM1", "weekly") }}) // likewise
 	}
-	s.sim("advance", "8h")
-	for range 2 {
-		s.sim("advance", "2h")
-		if s.kind == "zos" { // with a spare one too, the structure backups of the last run are the oldest need
-			s.must("note", "pageset-backup", "QM1")
+	if s.kind == "zos" { // with a spare one too, the structure backups of the last run are the oldest need
+		backUp := func() { s.must("note", "pageset-backup", "QM1") }
+		chores = append(chores, chore{22, backUp}, chore{24, backUp})
+	}
+	return chores
+}
+
+// passDay lets the day before a night pass.
+func (s *site) passDay(day int) {
+	hour := 0
+	advanceTo := func(later int) {
+		if later > hour {
+			s.sim("advance", fmt.Sprint(later-hour, "h"))
 		}
+		hour = later
 	}
+	for _, c := range s.chores(day) {
+		advanceTo(c.hour)
+		c.do()
+	}
+	advanceTo(24)
 	if s.isTight {
-		s.limitDisk(fmt.Sprint(oneOf(s.rand, 60, 150, 300, 600, 1200, 2500, 5000)))
+		s.tightenDisk()
 	}
+}
+
+func (s *site) tightenDisk() {
+	s.limitDisk(fmt.Sprint(oneOf(s.rand, 60, 150, 300, 600, 1200, 2500, 5000)))
 }
 
 func (s *site) holdCommand() []string {

@@ -34,6 +34,8 @@ type design struct {
 
 	hasStore, hasWindow, hasHold, hasNote, isTight, savesPlans bool
 
+	prunesAtOnce, hasSmallBSDS, hasAgent bool
+
 	unsaved                                    string
 	maxDeletes, maxPercent, keepNewest, margin int
 	otherPolicy                                string // the settings of its task, if there is one
@@ -58,8 +60,13 @@ func drawDesign(n int, r *rand.Rand) design {
 	}
 	if d.kind == "zos" {
 		d.isTight = false
+		d.hasSmallBSDS = n/len(kinds)%4 == 3
+		if d.hasSmallBSDS {
+			d.depth = 30
+		}
 		return d
 	}
+	d.prunesAtOnce = n%4 < 2
 	d.hasStore = d.policy != "conservative" || oneIn(2)
 	if d.hasStore {
 		d.unsaved = oneOf(r, "", "save", "delete")
@@ -77,6 +84,15 @@ func (d design) platform() string {
 	return "multiplatforms"
 }
 
+// maxArch returns the number of archive logs that a BSDS lists. A small one is enough for the backups that
+// the site really takes, but not for those that the interval of its policy would take.
+func (d design) maxArch() int {
+	if d.hasSmallBSDS {
+		return 80
+	}
+	return 1000
+}
+
 // A site is a simulated estate with a configuration, a state directory and a store.
 type site struct {
 	design
@@ -84,12 +100,17 @@ type site struct {
 	rand  *rand.Rand
 	dir   string
 	trace []string // what has been done, for the message of a failure
+
+	linkDir string // see linkReceiver
+	books   books
 }
 
-func newSite(t *testing.T, d design, r *rand.Rand) *site {
-	s := &site{design: d, t: t, rand: r, dir: t.TempDir()}
+func newSite(t *testing.T, d design, r *rand.Rand, checked *tally) *site {
+	s := &site{design: d, t: t, rand: r, dir: t.TempDir(), linkDir: t.TempDir(), books: newBooks(checked)}
 	if *keepFlag != "" {
 		s.dir = filepath.Join(*keepFlag, t.Name())
+		s.linkDir = s.dir + ".links"
+		s.check(os.MkdirAll(s.linkDir, 0o700))
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -101,7 +122,11 @@ func newSite(t *testing.T, d design, r *rand.Rand) *site {
 	}
 	if d.hasStore {
 		s.check(os.Mkdir(s.path("vault"), 0o700))
-		s.configure("store.hcl", `store "vault" {`, `kind = "directory"`, `path = "../vault"`, `library = "QGPL"`, "same_filesystem = true", "}")
+		grace := `grace_period = "14d"`
+		if d.prunesAtOnce {
+			grace = `grace_period = "0s"`
+		}
+		s.configure("store.hcl", `store "vault" {`, `kind = "directory"`, `path = "../vault"`, `library = "QGPL"`, grace, "}")
 	}
 	s.writePolicies()
 	s.startWorkload()
@@ -115,7 +140,7 @@ func (s *site) createTarget(name string, isFirst bool) {
 		args = append(args, "--threshold", "128KiB")
 	case "zos":
 		args = append(args, "--members", "QM01,QM02", "--backup-member", "QMBK", "--log-size", "64KiB", "--active-logs", "40",
-			"--maxarch", "1000", "--dsblock", "8KiB", "--smds-primary", "4MiB")
+			"--maxarch", fmt.Sprint(s.maxArch()), "--dsblock", "8KiB", "--smds-primary", "4MiB")
 	default:
 		args = append(args, "--pages", "64", "--primaries", "3", "--secondaries", oneOf(s.rand, "10", "60"), "--management", s.kind)
 	}
@@ -138,6 +163,10 @@ func (s *site) writePolicies() {
 	}
 	add(true, "policy \"nightly\" {\nextends = %q\nmode = \"apply\"", s.policy)
 	add(s.hasWindow, `recovery_window = "%dh"`, oneOf(s.rand, 12, 36))
+	if s.hasAgent && s.kind == "zos" { // hourly runs would take most of the test's time
+		add(true, "task \"cfbackup\" \"structures\" {\nschedule { cron = \"0 */6 * * *\" }\n}")
+		add(true, "task \"smdsexpand\" \"data-sets\" {\nschedule { cron = \"0 3 * * *\" }\n}")
+	}
 	add(true, "task %s {", task)
 	add(s.hasStore, `store = "vault"`)
 	add(s.unsaved != "", "unsaved = %q", s.unsaved)
@@ -150,7 +179,7 @@ func (s *site) writePolicies() {
 	add(s.maxPercent > 0, "max_percent = %d", s.maxPercent)
 	add(true, "}\n}\n}")
 	if s.otherPolicy != "" {
-		add(true, "policy \"other\" {\nmode = \"apply\"\ntask %s {\ntargets = [\"%s/*\"]", task, s.platform())
+		add(true, "policy \"other\" {\nmode = \"apply\"\nschedule { cron = \"0 4 * * *\" }\ntask %s {\ntargets = [\"%s/*\"]", task, s.platform())
 		add(true, "unsaved = \"delete\"\n%s", s.otherPolicy)
 		add(s.hasStore, "store = \"vault\"\nstrategy = %q", oneOf(s.rand, "conservative", "aggressive"))
 		add(!s.hasStore, `strategy = "conservative"`)

@@ -27,6 +27,8 @@ type AgentSimulation struct {
 	// OnRun is called after each run. An error ends the simulation. The estate is locked
 	// during the call; use [AgentSimulation.Update] to reach it.
 	OnRun func(daemon.ScheduledRun, record.Record) error
+	// OnStart, if not nil, is called before the first run. A test uses it to wrap the daemon's Run.
+	OnStart func(*daemon.Daemon)
 	// SkipWatches leaves out the watches between the runs, and so the triggers, rechecks and make-up runs.
 	SkipWatches bool
 	// SkipRechecks leaves out only the rechecks and make-up runs.
@@ -66,6 +68,9 @@ func (s *AgentSimulation) Run(ctx context.Context) (err error) {
 	serveCtx, stop := context.WithCancelCause(ctx)
 	defer stop(nil)
 	err = daemon.WithSimulatedClock(ctx, svc, s.Estate, func(d *daemon.Daemon) error {
+		if s.OnStart != nil {
+			s.OnStart(d)
+		}
 		realRun := d.Run
 		d.Run = func(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
 			scheduled.Batch = batch
