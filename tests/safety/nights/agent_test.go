@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"net/http"
 	"slices"
+	"sync"
 	"testing"
 	"time"
 
@@ -32,7 +33,7 @@ func TestAgentNights(t *testing.T) {
 			d := drawDesign(number, r)
 			d.hasAgent = true
 			s := newSite(t, d, r, checked)
-			(&agent{site: s}).play()
+			(&agent{site: s, calls: make(chan func())}).play()
 			s.checkHistory()
 			s.checkSummary()
 			s.stopIfWrong(nightsUnderAgent)
@@ -43,6 +44,7 @@ func TestAgentNights(t *testing.T) {
 // agent plays a site as mqhk sim advance --agent does, with one agent for all nights.
 type agent struct {
 	*site
+	calls     chan func() // see call
 	dashboard http.Handler
 	applies   []bookedRun // those of the log and of diagnostic files, since the last morning
 }
@@ -64,14 +66,37 @@ func (a *agent) play() {
 		slices.SortStableFunc(chores, func(x, y chore) int { return x.hour - y.hour })
 		for _, c := range chores {
 			at := start.Add(time.Duration(day*24+c.hour) * time.Hour)
-			simulation.Jobs = append(simulation.Jobs, mqhktest.ExternalJob{At: at, Run: func(context.Context) error {
-				c.do()
-				return nil
-			}})
+			simulation.Jobs = append(simulation.Jobs, mqhktest.ExternalJob{At: at, Run: func(context.Context) error { return a.call(c.do) }})
 		}
 	}
 	a.note("# the agent runs for %d days", nightsUnderAgent)
-	a.check(simulation.Run(a.t.Context()))
+	var err error
+	var running sync.WaitGroup
+	a.t.Cleanup(running.Wait)
+	running.Go(func() {
+		err = simulation.Run(a.t.Context())
+		close(a.calls)
+	})
+	for f := range a.calls {
+		f()
+	}
+	a.check(err)
+}
+
+// call lets the test's goroutine run f, because no goroutine of the agent may stop the test. It returns
+// an error if f has done so.
+func (a *agent) call(f func()) error {
+	done := make(chan struct{})
+	ctx := a.t.Context()
+	select {
+	case a.calls <- func() { f(); close(done) }:
+	case <-ctx.Done():
+	}
+	select {
+	case <-done:
+	case <-ctx.Done():
+	}
+	return ctx.Err()
 }
 
 // attach lists the files before and after each run of the agent, and opens its dashboard.
@@ -80,24 +105,26 @@ func (a *agent) attach(d *daemon.Daemon) {
 	d.Status(a.t.Context()) // a real agent does this when it starts, and its counters begin then
 	run := d.Run
 	d.Run = func(ctx context.Context, scheduled daemon.ScheduledRun) (record.Record, error) {
-		before := a.listFiles()
+		var before files
+		if err := a.call(func() { before = a.listFiles() }); err != nil {
+			return record.Record{}, err
+		}
 		rec, err := run(ctx, scheduled)
 		if err != nil || len(rec.Targets) == 0 {
 			return rec, err
 		}
-		text, err := json.Marshal(rec)
-		if err != nil {
-			return rec, err
-		}
-		var r report
-		if err := json.Unmarshal(text, &r); err != nil {
-			return rec, err
-		}
-		booked := a.book(r, before, a.listFiles())
-		if t := r.Targets[0]; !r.DryRun && (t.managesLog() || t.Task == "diagnostics") {
-			a.applies = append(a.applies, booked)
-		}
-		return rec, nil
+		return rec, a.call(func() { a.bookRun(rec, before) })
+	}
+}
+
+func (a *agent) bookRun(rec record.Record, before files) {
+	text, err := json.Marshal(rec)
+	a.check(err)
+	var r report
+	a.decode(string(text), &r)
+	booked := a.book(r, before, a.listFiles())
+	if t := r.Targets[0]; !r.DryRun && (t.managesLog() || t.Task == "diagnostics") {
+		a.applies = append(a.applies, booked)
 	}
 }
 

@@ -86,7 +86,8 @@ func (s *site) checkResults(view, target string, tasks []task, run bookedRun) {
 			if segment.Result == "deleted" || segment.Result == "archived+deleted" {
 				deleted[name] = true
 			}
-			if strings.HasPrefix(segment.Result, "archived") || segment.Result == "migrated" {
+			mayHaveCopy := segment.Result == "removed-by-mq" // that result does not say whether it was archived first
+			if strings.HasPrefix(segment.Result, "archived") || segment.Result == "migrated" || mayHaveCopy && run.archived[name] {
 				archived[name] = true
 			}
 		}
@@ -129,7 +130,8 @@ func (s *site) checkReports(run bookedRun) {
 type document struct {
 	headline string
 	rows     []row
-	isShort  bool // it may leave out segments
+	details  string // all text, without markup; "" in a short report
+	isShort  bool   // it may leave out segments
 }
 
 // row is a row of a table, by the headings in lower case.
@@ -150,25 +152,63 @@ func (s *site) checkDocument(view string, d document, run bookedRun) {
 	s.expect(view, "deleted files in the headline", where, s.parseAmount(find(filesInHeadline, d.headline, 1)), total.files)
 	s.expect(view, "their size in the headline", where, s.parseAmount(find(filesInHeadline, d.headline, 2)), total.fileBytes)
 
-	var deleted, archived amount
+	var deleted, archived, removed amount
 	for _, r := range d.rows {
-		if _, isTarget := r["deleted"]; isTarget {
+		if r["target"] != "" && r["deleted"] != "" {
 			s.checkTargetRow(view, r, run)
 		}
 		result := r["result"]
 		if strings.HasSuffix(result, "deleted") && !strings.HasPrefix(strings.ToLower(result), "not") {
 			deleted = deleted.plus(s.parseAmount(r["count"]))
 		}
-		if strings.HasPrefix(result, "archived") || result == "migrated" {
+		isInStoreOnly := result == "archived" && r["size"] == "-" // since an earlier run
+		if strings.HasPrefix(result, "archived") && !isInStoreOnly || result == "migrated" {
 			archived = archived.plus(s.parseAmount(r["count"]))
 		}
+		if result == "removed by MQ" {
+			removed = removed.plus(s.parseAmount(r["count"]))
+		}
 	}
+	archived.max += removed.max // see checkResults
 	if d.isShort {
+		removed.max = unlimited
 		deleted.max = unlimited
 		archived.max = unlimited
 	}
 	s.expect(view, "deleted segments in the tables", where, deleted, total.deleted)
 	s.expect(view, "archived segments in the tables", where, archived, total.archived)
+	s.expect(view, "segments removed by MQ in the tables", where, removed, total.removedByMQ)
+	if d.details != "" {
+		s.checkDetails(view, d.details, run)
+	}
+}
+
+var (
+	deletedInDetails  = regexp.MustCompile(`deleted[ |]+([\d,]+), freeing ([\d.]+ \w+)`)
+	onSystemInDetails = regexp.MustCompile(`on the system[ |]+([\d,]+) [a-z ]+, ([\d.]+ \w+)`)
+	migratedInDetails = regexp.MustCompile(`migrated so far[ |]+([\d,]+) [a-z ]+, ([\d.]+ \w+)`)
+)
+
+// checkDetails checks the table "Result of the apply", of which each task for a log has one.
+func (s *site) checkDetails(view, text string, run bookedRun) {
+	where := "run " + run.id
+	var deleted, freed amount
+	for _, m := range deletedInDetails.FindAllStringSubmatch(text, -1) {
+		deleted = deleted.plus(s.parseAmount(m[1]))
+		freed = freed.plus(s.parseAmount(m[2]))
+	}
+	s.expect(view, "deleted in the details", where, deleted, run.total().deleted)
+	s.expect(view, "freed in the details", where, freed, run.total().bytesFreed)
+	if len(run.logs) != 1 {
+		return
+	}
+	ofLastTask := text[max(strings.LastIndex(text, "Result of the apply"), 0):]
+	for _, log := range run.logs {
+		s.expect(view, "segments in the details", where, s.parseAmount(find(onSystemInDetails, ofLastTask, 1)), log.segments)
+		s.expect(view, "log size in the details", where, s.parseAmount(find(onSystemInDetails, ofLastTask, 2)), log.bytes)
+		s.expect(view, "migrated in the details", where, s.parseAmount(find(migratedInDetails, ofLastTask, 1)), log.migrated)
+		s.expect(view, "migrated size in the details", where, s.parseAmount(find(migratedInDetails, ofLastTask, 2)), log.bytesMigrated)
+	}
 }
 
 func (s *site) checkTargetRow(view string, r row, run bookedRun) {
@@ -217,8 +257,11 @@ var (
 func parseText(text string) document {
 	lines := strings.Split(text, "\n")
 	d := document{headline: lines[0]}
-	// A short report has the segments of a single target only, and not all of many.
-	d.isShort = !strings.Contains(text, "About this run") && (strings.Contains(text, "not shown") || strings.Contains(d.headline, " targets: "))
+	if strings.Contains(text, "About this run") {
+		d.details = text
+	} else { // it has the segments of a single target only, and not all of many
+		d.isShort = strings.Contains(text, "not shown") || strings.Contains(d.headline, " targets: ")
+	}
 	var heading string
 	for _, line := range lines[1:] {
 		field := textField.FindStringSubmatch(line)
@@ -253,7 +296,7 @@ func parseTextRow(heading, line string) row {
 
 func parseMarkdown(text string) document {
 	headline, _, _ := strings.Cut(text, "\n")
-	d := document{headline: headline}
+	d := document{headline: headline, details: text}
 	for block := range strings.SplitSeq(strings.ReplaceAll(text, `\`, ""), "\n\n") {
 		var table [][]string
 		for line := range strings.Lines(block) {
@@ -274,7 +317,7 @@ var (
 )
 
 func parseHTML(text string) document {
-	d := document{headline: find(htmlHeadline, text, 1)}
+	d := document{headline: find(htmlHeadline, text, 1), details: htmlTag.ReplaceAllString(text, " ")}
 	for _, markup := range htmlTable.FindAllString(text, -1) {
 		if strings.Contains(markup, "<th>result") && !strings.Contains(markup, "<th>state") {
 			continue // the details have the same segments

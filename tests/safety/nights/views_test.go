@@ -274,9 +274,9 @@ func (s *site) checkSummary() {
 	s.decode(string(text), &message)
 	booked := s.books.total("")
 	s.expect("summary", "deleted", "all runs", exactly(message.Summary.Deleted), booked.deleted)
-	s.expect("summary", "bytes_freed", "all runs", exactly(message.Summary.BytesFreed), booked.allBytesFreed())
+	s.expect("summary", "bytes_freed", "all runs", exactly(message.Summary.BytesFreed), booked.bytesFreed)
 	s.expect("summary", "deleted in the text", "all runs", s.parseAmount(find(totalsInSummary, string(text), 1)), booked.deleted)
-	s.expect("summary", "freed in the text", "all runs", s.parseAmount(find(totalsInSummary, string(text), 2)), booked.allBytesFreed())
+	s.expect("summary", "freed in the text", "all runs", s.parseAmount(find(totalsInSummary, string(text), 2)), booked.bytesFreed)
 }
 
 // idleAgent is an agent that only sends notifications. It has a ledger of its own, because the
