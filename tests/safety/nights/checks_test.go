@@ -180,7 +180,7 @@ func (d design) isDeletedByMQHK() bool { return d.kind != "automatic" && d.kind 
 func (d design) sharesTightDisk() bool { return d.isTight && len(d.targets) > 1 }
 
 // isAnnouncedNewLog reports whether the images may have written to a segment, and the plan says that
-// such log may go to the store.
+// such log may be archived.
 func (n *night) isAnnouncedNewLog(name string) bool {
 	target, segment, _ := strings.Cut(name, "/")
 	i := slices.IndexFunc(n.planned.QueueManagers, func(m sim.ManagerStatus) bool { return m.Name == target })
