@@ -212,4 +212,3 @@ func (res result) mayFreeSpace() bool {
 	}
 	return !res.job.traits().Migrates && (len(res.preview.Marks) > 0 || slices.ContainsFunc(res.record.Actions, deletes))
 }
-
