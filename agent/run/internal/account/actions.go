@@ -3,6 +3,7 @@ package account
 import (
 	"fmt"
 	"iter"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
@@ -195,6 +196,10 @@ func (t Task) actionRecord(s step) record.Action {
 			continue
 		}
 		action.Command = c.Text
+	}
+	// The command of a delete contains the path of its extent. For 100,000 extents, a second copy takes 9 MB.
+	if i := strings.Index(action.Command, a.Object); i >= 0 {
+		action.Object = action.Command[i : i+len(a.Object)]
 	}
 	return action
 }
