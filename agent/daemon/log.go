@@ -64,7 +64,7 @@ func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) 
 		message = "run partially completed"
 	}
 	attrs := []any{"mode", r.Task.Settings.Mode, "dur", res.elapsed.Round(time.Millisecond), "outcome", outcome}
-	if t := res.rec.Targets; len(t) > 0 && t[0].ReadBack != nil {
+	if t := res.rec.Targets; len(t) > 0 && !res.rec.IsDryRun(t[0]) && (t[0].ReadBack != nil || t[0].Totals.Delete > 0) {
 		attrs = append(attrs, "deleted", t[0].Totals.Delete, "bytes_freed", t[0].Totals.BytesFreed)
 	}
 	if r.Trigger != "" {

@@ -31,7 +31,8 @@ type Run struct {
 	SimulatedAt time.Time `json:"-"`
 }
 
-// Runs returns the runs in l that match filter, newest first.
+// Runs returns the runs in l that match filter, newest first. If the filter names a target, the
+// counts and totals are those of that target.
 func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, error) {
 	runs, err := l.Runs(ctx, filter)
 	summaries := make([]Run, len(runs))
@@ -39,6 +40,10 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		rec, err := l.Run(ctx, r.ID)
 		if err != nil {
 			return nil, err
+		}
+		if filter.Target != "" {
+			rec = rec.Only(filter.Target)
+			r.Targets = slices.DeleteFunc(r.Targets, func(t ledger.TargetSummary) bool { return t.Target != filter.Target })
 		}
 		s := Run{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
 		for _, t := range r.Targets {
@@ -48,11 +53,7 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 				s.Tasks = appendNew(s.Tasks, t.Policy+"/"+t.Task)
 			}
 		}
-		for _, t := range rec.Targets {
-			if rec.DryRun || !t.IsInModePlan() {
-				s.Totals.Add(t.Totals)
-			}
-		}
+		s.Totals = rec.Totals
 		counts := CountActions(rec)
 		s.Counts = counts
 		s.User = rec.Run.User

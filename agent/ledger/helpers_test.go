@@ -100,7 +100,7 @@ func testRecord(id string, started time.Time) record.Record {
 		},
 		Targets: []record.Target{{
 			Name: "ORDERS", Platform: "ibmi", Policy: "conservative", Task: "receivers", Plugin: "journal",
-			Observed: started.Format(time.RFC3339),
+			Observed: started.Format(time.RFC3339), LogBefore: 300,
 			Segments: []record.Segment{{Name: "AMQA000007", Library: "QMORDERS", QueueManager: "ORDERS", Verdict: "delete", Bytes: 100, Result: record.Deleted}},
 			Actions:  []record.Action{{ID: "1", Kind: "delete", Object: "QMORDERS/AMQA000007", Outcome: "done"}},
 			Findings: []finding.Finding{},

@@ -125,7 +125,7 @@ func (lease *Lease) queryOwnership(ctx context.Context, q querier, checkExpiry b
 	case holder == "":
 		return fmt.Errorf("%w: it was released", ErrLeaseLost)
 	case checkExpiry && remaining <= 0:
-		return fmt.Errorf("%w: it expired %s ago", ErrLeaseLost, -remaining)
+		return fmt.Errorf("%w: it has expired", ErrLeaseLost)
 	}
 	return nil
 }

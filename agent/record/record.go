@@ -19,7 +19,7 @@ type Record struct {
 	DryRun  bool     `json:"dry_run"` // no action was started
 	Run     Run      `json:"run"`
 	Targets []Target `json:"targets"`
-	Totals  Totals   `json:"totals"` // sum over Targets; not meaningful if a target has several policies
+	Totals  Totals   `json:"totals"` // sum over Targets, in an apply without those in mode plan; a segment counts once for each task that lists it
 
 	Prunes []Prune `json:"prunes,omitempty"` // only in the output of mqhk run --apply; absent if no store has copies to prune
 }
@@ -50,11 +50,19 @@ func (r Record) Only(target string) Record {
 	isOther := func(name string) bool { return name != target }
 	r.Run.Simulated = slices.DeleteFunc(slices.Clone(r.Run.Simulated), isOther)
 	r.Run.Transcripts = slices.DeleteFunc(slices.Clone(r.Run.Transcripts), isOther)
+	r.SumTotals()
+	return r
+}
+
+// SumTotals sets the totals of the run from those of its tasks. In an apply, they say what was done,
+// so a task in mode plan does not count.
+func (r *Record) SumTotals() {
 	r.Totals = Totals{}
 	for _, t := range r.Targets {
-		r.Totals.Add(t.Totals)
+		if r.DryRun || !t.IsInModePlan() {
+			r.Totals.Add(t.Totals)
+		}
 	}
-	return r
 }
 
 // Run holds the fields that differ between two runs over identical observations.
@@ -300,9 +308,10 @@ type Scenario struct {
 //   - archived: mqhk has copied it to the store, and it is still on the system
 //   - migrated: mqhk has migrated it (z/OS)
 //   - removed-by-mq: the queue manager itself has removed or reused it during the apply
+//   - archived+removed-by-mq: likewise, after mqhk has copied it to the store
 //   - not-deleted: it is eligible for deletion, but the delete was not allowed, was skipped or has failed
 //   - unknown: mqhk has tried to delete it, and the next apply finds out whether that worked
-//   - absent: it is needed, but was not on the system when the apply began
+//   - absent: it was not on the system when the apply began
 type Segment struct {
 	Name         string `json:"name"`              // as IBM MQ names it
 	Library      string `json:"library,omitempty"` // library of a receiver on IBM i

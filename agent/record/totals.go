@@ -16,6 +16,7 @@ const (
 	Archived           Result = "archived"
 	Migrated           Result = "migrated"
 	RemovedByMQ        Result = "removed-by-mq"
+	ArchivedAndRemoved Result = "archived+removed-by-mq"
 	NotDeleted         Result = "not-deleted"
 	ResultUnknown      Result = "unknown"
 	Absent             Result = "absent"
@@ -24,8 +25,11 @@ const (
 // IsDeleted reports whether mqhk has deleted the segment.
 func (r Result) IsDeleted() bool { return r == Deleted || r == ArchivedAndDeleted }
 
+// IsRemovedByMQ reports whether the queue manager has removed the segment.
+func (r Result) IsRemovedByMQ() bool { return r == RemovedByMQ || r == ArchivedAndRemoved }
+
 // IsRemoval reports whether the segment has left the system during the apply.
-func (r Result) IsRemoval() bool { return r.IsDeleted() || r == RemovedByMQ }
+func (r Result) IsRemoval() bool { return r.IsDeleted() || r.IsRemovedByMQ() }
 
 // IsReasonToNeedCopy reports whether a verdict with this reason leaves a needed segment only in a store.
 func IsReasonToNeedCopy(reason string) bool {

@@ -8,22 +8,15 @@ import (
 
 // Upgrade gives an apply of version 0.4.0 or earlier the results and totals that later records have.
 // Such a record has the segments and totals of the apply's last plan, and only its actions show what
-// was done. The segments that earlier rounds have deleted are counted, but cannot be listed.
+// was done. The segments that earlier rounds have deleted are counted, but cannot be listed. Migrated
+// logs still count as kept, because the record does not say which logs earlier runs had migrated.
 func (r *Record) Upgrade() {
-	isChanged := false
 	for i, t := range r.Targets {
 		if !r.IsDryRun(t) && (len(t.Segments) > 0 || t.ReadBack != nil) && !t.hasResults() {
 			r.Targets[i].addResults()
-			isChanged = true
 		}
 	}
-	if !isChanged {
-		return
-	}
-	r.Totals = Totals{}
-	for _, t := range r.Targets {
-		r.Totals.Add(t.Totals)
-	}
+	r.SumTotals()
 }
 
 func (t *Target) addResults() {
@@ -51,6 +44,9 @@ func (t *Target) addResults() {
 		s := &t.Segments[i]
 		isArchived := outcomes[key{sdk.KindArchive, s.QueueManager, s.Name}] == sdk.Done
 		s.Result = oldResult(*s, outcomes[key{sdk.KindDelete, s.QueueManager, s.Name}], isArchived)
+		if s.Result == Archived && t.Platform == string(mq.ZOS) {
+			s.Result = Migrated
+		}
 		s.CopyIsNeeded = s.Result.IsDeleted() && IsReasonToNeedCopy(s.Reason)
 		t.Totals.countOld(*s)
 	}

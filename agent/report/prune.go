@@ -39,7 +39,7 @@ func describePrune(alike []record.Prune) string {
 	}
 	var parts []string
 	if sum.Deleted > 0 {
-		parts = append(parts, fmt.Sprintf("deleted %s (%s)", humanize.Count(sum.Deleted, "copy"), humanize.Bytes(sum.Bytes)))
+		parts = append(parts, fmt.Sprintf("deleted %s (%s of log)", humanize.Count(sum.Deleted, "copy"), humanize.Bytes(sum.Bytes)))
 	}
 	if sum.Marked > 0 {
 		parts = append(parts, "marked "+humanize.Count(sum.Marked, "copy")+" for later deletion")

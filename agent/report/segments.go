@@ -60,7 +60,7 @@ func (r segmentRange) shortName() string {
 // count formats the number of segments. For missing ones it is a lower bound, because mqhk
 // may not know all of them.
 func (r segmentRange) count() string {
-	isAbsent := r[0].Verdict == recovery.Keep.String() && r[0].State == recovery.Absent.String()
+	isAbsent := r[0].Verdict == string(record.Absent) || r[0].Verdict == recovery.Keep.String() && r[0].State == recovery.Absent.String()
 	if len(r) > 1 && (r[0].Verdict == recovery.Lost.String() || isAbsent) {
 		return "at least " + strconv.Itoa(len(r))
 	}
@@ -116,6 +116,7 @@ var resultTexts = map[record.Result]string{
 	record.Archived:           "archived",
 	record.Migrated:           "migrated",
 	record.RemovedByMQ:        "removed by MQ",
+	record.ArchivedAndRemoved: "archived, removed by MQ",
 	record.NotDeleted:         notDeleted,
 	record.ResultUnknown:      resultUnknown,
 }
@@ -129,12 +130,16 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 	}
 	for i, s := range segments {
 		segments[i].Verdict = cmp.Or(resultTexts[s.Result], s.Verdict)
-		if s.Result == record.Absent && s.Verdict == recovery.Archived.String() { // "archived" would mean by this apply
+		switch {
+		case s.Result == record.Absent && s.Verdict == recovery.Archived.String(): // "archived" would mean by this apply
 			segments[i].Verdict = "in store only"
-		}
-		if s.Result == record.RemovedByMQ { // the reason is that of a plan that was still to keep it
+		case s.Result == record.Absent && s.Verdict == recovery.Keep.String():
+			segments[i].Verdict = string(record.Absent)
+		case s.Result.IsRemovedByMQ(): // the reason is that of a plan that was still to keep it
 			segments[i].Reason = ""
 			segments[i].Explanation = "the queue manager no longer needed it"
+		case s.Result.IsDeleted() && record.IsReasonToNeedCopy(s.Reason) && !s.CopyIsNeeded:
+			segments[i].Explanation = "needed for recovery at that time, so archived before deletion"
 		}
 	}
 	return segments, "result"

@@ -38,12 +38,12 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 		res.record.UnknownStores = r.unknownStores(ctx, res.record.Name)
 		rec.Targets[i] = res.record
 	}
+	rec.SumTotals()
 	rec.Run.Plugins = r.pluginRecords(results)
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	bestFirst := []string{Skipped, Planned, Done, Partial, Failed}
 	rec.Run.Outcome = Skipped
 	for _, t := range rec.Targets {
-		rec.Totals.Add(t.Totals)
 		if outcome := taskOutcome(t, rec.IsDryRun(t)); slices.Index(bestFirst, outcome) > slices.Index(bestFirst, rec.Run.Outcome) {
 			rec.Run.Outcome = outcome
 		}

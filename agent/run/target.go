@@ -1,7 +1,6 @@
 package run
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"runtime"
@@ -204,7 +203,11 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	}
 	if err != nil {
 		for i, j := range jobs {
-			results[i] = r.failedResult(j, cmp.Or(j.pluginErr, replaceCancellation(ctx, err)))
+			cause := j.pluginErr
+			if cause == nil {
+				cause = replaceCancellation(ctx, err)
+			}
+			results[i] = r.failedResult(j, cause)
 		}
 		return results
 	}

@@ -171,15 +171,17 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 	}
 
 	// No agent has scheduled this prune, so its problems are alarms, like those of mqhk archive prune.
-	var alarms []ledger.Alarm
-	for _, f := range warnings {
-		alarms = append(alarms, ledger.Alarm{Command: ledger.PruneCommand, Code: f.Code, Object: f.Object, Target: s.target.Name, Store: task.Store, Error: f.Message})
-	}
-	if len(alarms) > 0 {
-		s.recordResult(ctx, commandResult{alarms: alarms})
-	}
 	reported := cleanUp.results[0] // so that the report does not call the target ok
-	reported.Findings = slices.Concat(reported.Findings, warnings)
+	for _, f := range warnings {
+		// The prune of each target tries the retired ones, so the alarm belongs to none of them.
+		isReported := func(t record.Target) bool {
+			return slices.ContainsFunc(t.Findings, func(other finding.Finding) bool { return other.Subject() == f.Subject() })
+		}
+		if !slices.ContainsFunc(rec.Targets, isReported) {
+			reported.Findings = append(reported.Findings, f)
+		}
+		s.replaceRetiredAlarm(ctx, f.Object, task.Store, ledger.Alarm{Command: ledger.PruneCommand, Code: f.Code, Object: f.Object, Store: task.Store, Error: f.Message})
+	}
 	if failure == nil {
 		return
 	}
@@ -191,6 +193,18 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 		rec.Prunes = append(rec.Prunes, record.Prune{Target: s.target.Name, Store: task.Store})
 	}
 	rec.Prunes[i].Error = failure.Error()
+}
+
+// replaceRetiredAlarm ends the alarm about the copies of a retired target in a store or, if storeName
+// is empty, in all stores. It then raises the new alarms.
+func (s *Session) replaceRetiredAlarm(ctx context.Context, target, storeName string, raised ...ledger.Alarm) {
+	isOver := func(old ledger.Alarm) bool {
+		isOfStore := storeName == "" || storeName == old.Store
+		return old.Command == ledger.PruneCommand && old.Target == "" && old.Object == target && isOfStore
+	}
+	if err := s.state.Ledger.ReplaceAlarms(context.WithoutCancel(ctx), isOver, raised); err != nil {
+		s.Log.Warn("cannot record the result of the prune; mqhk status will not show it", "target", target, "err", err)
+	}
 }
 
 // mayHaveCopiesIn reports whether the session's one target uses a store or, if storeName is empty, any.

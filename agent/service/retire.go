@@ -254,7 +254,11 @@ func (s *Session) pruneRetiree(ctx context.Context, name string, mode connect.Mo
 	options.Store = request.Store
 	options.Policy = request.Policy
 	options.CheckConfig = request.CheckConfig
-	return prune.RunRetired(ctx, options)
+	decisions, err := prune.RunRetired(ctx, options)
+	if err == nil && mode == connect.Apply {
+		s.replaceRetiredAlarm(ctx, name, request.Store)
+	}
+	return decisions, err
 }
 
 // pruneSelectedRetired is part of a policy's prune, because no task matches a target that has left the

@@ -11,6 +11,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -154,7 +155,7 @@ func FuzzFrames(f *testing.F) {
 		files.Put("file", file)
 		m := m
 		m.StoredBytes = int64(len(file)) // pass the size check
-		backend := fileBackend{storage: &directory{files: timedFS{files: files}}}
+		backend := fileBackend{storage: &directory{files: timedFS{files: files}, measure: localdisk.Measure}}
 		opened, _, err := backend.openFile(t.Context(), m, "file")
 		if err == nil {
 			var got []byte

@@ -16,6 +16,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"github.com/mqhk/mqhk/agent/internal/localdisk"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/fsys/crashtest"
@@ -177,7 +178,7 @@ func newStoreOn(files fsys.FS, options ...func(*Config)) *Repository {
 	for _, option := range options {
 		option(&config)
 	}
-	repo := newRepository(config, &directory{files: timedFS{files: files}, locks: newLockManager(lock)})
+	repo := newRepository(config, &directory{files: timedFS{files: files}, locks: newLockManager(lock), measure: localdisk.Measure})
 	if config.Compress {
 		setFrameSize(repo, 1<<10)
 	}

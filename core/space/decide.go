@@ -223,6 +223,9 @@ func decideRest(disk Disk, rest []Removal) Step {
 			needs, humanize.Bytes(disk.StagingFree))
 	case StoreOnDisk:
 		step.Reason = fmt.Sprintf("a copy needs %s, but the store shares the log's file system, which has only %s free", needs, humanize.Bytes(disk.Free))
+		if step.Writes <= disk.Free {
+			step.Reason += ", and applications need that space until the next run"
+		}
 	default:
 		step.Reason = fmt.Sprintf("a save file needs %s, but the ASP has %s free", needs, humanize.Bytes(disk.Free))
 	}

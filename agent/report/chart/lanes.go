@@ -82,6 +82,7 @@ var resultStyles = map[record.Result]Style{
 	record.Archived:           {"archive", "archived and kept"},
 	record.Migrated:           {"archive", "migrated"},
 	record.RemovedByMQ:        {"delete", "removed by MQ"},
+	record.ArchivedAndRemoved: {"archive-delete", "archived and removed by MQ"},
 	record.NotDeleted:         {"defer", "not deleted"},
 	record.ResultUnknown:      {"other", "outcome unknown"},
 }

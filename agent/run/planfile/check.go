@@ -66,7 +66,7 @@ type State struct {
 func (p Plan) Check(now time.Time, saved Task, current State) error {
 	switch age := now.Sub(p.Created); {
 	case age > maxAge:
-		return saved.Reject(TooOld, "it was made at %s, %s ago, and is valid for %s", p.Created.Format(time.RFC3339), age.Round(time.Second), maxAge)
+		return saved.Reject(TooOld, "it was made at %s, and is valid for %s", p.Created.Format(time.RFC3339), maxAge)
 	case age < -maxClockSkew:
 		return saved.Reject(TooOld, "it was made at %s, but this host's clock shows %s", p.Created.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case saved.PolicyDigest != current.PolicyDigest:

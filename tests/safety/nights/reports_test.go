@@ -86,8 +86,7 @@ func (s *site) checkResults(view, target string, tasks []task, run bookedRun) {
 			if segment.Result == "deleted" || segment.Result == "archived+deleted" {
 				deleted[name] = true
 			}
-			mayHaveCopy := segment.Result == "removed-by-mq" // that result does not say whether it was archived first
-			if strings.HasPrefix(segment.Result, "archived") || segment.Result == "migrated" || mayHaveCopy && run.archived[name] {
+			if strings.HasPrefix(segment.Result, "archived") || segment.Result == "migrated" {
 				archived[name] = true
 			}
 		}
@@ -161,15 +160,13 @@ func (s *site) checkDocument(view string, d document, run bookedRun) {
 		if strings.HasSuffix(result, "deleted") && !strings.HasPrefix(strings.ToLower(result), "not") {
 			deleted = deleted.plus(s.parseAmount(r["count"]))
 		}
-		isInStoreOnly := result == "archived" && r["size"] == "-" // since an earlier run
-		if strings.HasPrefix(result, "archived") && !isInStoreOnly || result == "migrated" {
+		if strings.HasPrefix(result, "archived") || result == "migrated" {
 			archived = archived.plus(s.parseAmount(r["count"]))
 		}
-		if result == "removed by MQ" {
+		if strings.HasSuffix(result, "removed by MQ") {
 			removed = removed.plus(s.parseAmount(r["count"]))
 		}
 	}
-	archived.max += removed.max // see checkResults
 	if d.isShort {
 		removed.max = unlimited
 		deleted.max = unlimited

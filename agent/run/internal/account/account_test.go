@@ -159,7 +159,7 @@ func TestSegmentsOfApply(t *testing.T) {
 				after.Remover = recovery.ByManagerOnceArchived
 				t.ReadBack = new(NewReadBack(mq.Target{}, record.Guarantee{}, []recovery.Inventory{after}))
 			},
-			segments: "a:removed-by-mq b:kept",
+			segments: "a:archived+removed-by-mq b:kept",
 			totals:   record.Totals{Segments: 2, RemovedByMQ: 1, Archive: 1, Keep: 1, BytesKept: 10},
 		},
 		{
@@ -254,6 +254,7 @@ func TestFindingsOfApply(t *testing.T) {
 	marked := finding.Finding{Code: finding.CopyMarked, Severity: finding.Warning, Message: "marked"}
 	damage := finding.Finding{Code: finding.SegmentUnreadable, Severity: finding.Critical, Message: "damage", BlocksDeletion: true}
 	store := finding.Finding{Code: finding.StoreUnusable, Severity: finding.Warning, Message: "store"}
+	noImages := finding.Finding{Code: finding.ImagesNotRecorded, Severity: finding.Warning, Message: "no images"}
 	plan := func(findings ...finding.Finding) *Round {
 		round := roundOf("a:delete", "delete:a:done", recovery.ByHousekeeper)
 		round.Findings = findings
@@ -290,9 +291,12 @@ func TestFindingsOfApply(t *testing.T) {
 		{"the store is reported once", []*Round{withStore(plan()), withStore(plan())}, nil, "store"},
 		{"nothing has checked the last actions", []*Round{plan(warning)}, nil, "first"},
 		{"the last actions have resolved it", []*Round{plan(warning, remark)}, plan(), "first (resolved by this run), remark"},
-		{"the final plan repeats it", []*Round{plan(warning)}, plan(repeated), "second"},
+		{"the final plan repeats it", []*Round{plan(warning)}, plan(repeated), "first"},
+		{"the final plan finds it worse", []*Round{plan(warning)}, plan(repeated.WithSeverity(finding.Critical)), "second"},
+		{"the final plan repeats it after a command", []*Round{withCommand(plan(warning))}, plan(repeated), "second"},
+		{"the images would fit now", []*Round{plan(noImages)}, plan(), "no images"},
 		{"the final plan lacks data", []*Round{plan(warning)}, withGap(plan()), "first"},
-		{"the final plan has more deletes", []*Round{plan(warning)}, plan(repeated, other), "second"},
+		{"the final plan has more deletes", []*Round{plan(warning)}, plan(repeated, other), "first"},
 		{"the final plan judges a command", []*Round{withCommand(plan())}, plan(other, remark), "other, remark"},
 	} {
 		t.Run(test.name, func(t *testing.T) {

@@ -98,15 +98,20 @@ func (t Task) openFindings() []found {
 func (t Task) afterFinalPlan(open []found) []found {
 	final := *t.FinalPlan
 	gaps := t.gapsOf(final)
+	hasCommand := t.HasSentCommand() || t.EndsWithCommand()
 	var result []found
 	var replaced []finding.Subject
 	for _, old := range open {
-		isRepeated := hasSubject(final.Findings, old.Subject())
+		i := slices.IndexFunc(final.Findings, func(f finding.Finding) bool { return f.Subject() == old.Subject() })
 		switch {
 		case old.Severity == finding.Info, !old.isCheckedWith(gaps):
 			result = append(result, old)
-		case isRepeated:
+		case i >= 0 && (hasCommand || final.Findings[i].Severity != old.Severity):
 			replaced = append(replaced, old.Subject())
+		case i >= 0: // the new message would describe deletes that are not performed
+			result = append(result, old)
+		case old.Code == finding.ImagesNotRecorded: // the images may fit now, but this run records none
+			result = append(result, old)
 		default:
 			result = append(result, found{Finding: resolved(old.Finding)})
 		}
@@ -138,10 +143,6 @@ func (f found) isCheckedWith(gaps record.Gaps) bool {
 // isReplaced reports whether a later finding says at least as much about the same subject.
 func isReplaced(old finding.Finding, later []finding.Finding) bool {
 	return slices.ContainsFunc(later, func(f finding.Finding) bool { return f.Subject() == old.Subject() && f.Severity >= old.Severity })
-}
-
-func hasSubject(findings []finding.Finding, subject finding.Subject) bool {
-	return slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.Subject() == subject })
 }
 
 // resolved returns f as a finding that the actions of its run have ended.

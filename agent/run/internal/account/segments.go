@@ -245,6 +245,7 @@ func (t Task) remainingSegments() map[recovery.SegmentID]bool {
 
 func (r results) of(s segment) record.Result {
 	id := s.id()
+	isGone := r.remaining != nil && !r.remaining[id]
 	switch deletion := r.deletes[id]; {
 	case deletion == record.Deleted && r.isArchived[id]:
 		return record.ArchivedAndDeleted
@@ -252,7 +253,9 @@ func (r results) of(s segment) record.Result {
 		return deletion
 	case s.state == recovery.Absent:
 		return record.Absent
-	case r.remaining != nil && !r.remaining[id]:
+	case isGone && r.isArchived[id]:
+		return record.ArchivedAndRemoved
+	case isGone:
 		return record.RemovedByMQ
 	case r.isArchived[id] && r.migrates:
 		return record.Migrated
@@ -307,7 +310,7 @@ func countResult(totals *record.Totals, s segment, result record.Result, isArchi
 	switch {
 	case result.IsDeleted():
 		totals.Delete++
-	case result == record.RemovedByMQ:
+	case result.IsRemovedByMQ():
 		totals.RemovedByMQ++
 	case result == record.NotDeleted || result == record.ResultUnknown:
 		totals.Defer++

@@ -194,7 +194,9 @@ func formatApplyCounts(counts history.ActionCounts, totals record.Totals) string
 	}
 	add(counts.Documents, humanize.Count(counts.Documents, "document")+" saved")
 	for _, verb := range slices.Sorted(maps.Keys(counts.Commands)) {
-		parts = append(parts, formatCommands(verb, counts.Commands[verb]))
+		if text := formatCommands(verb, counts.Commands[verb]); !slices.Contains(parts, text) { // two verbs record images
+			parts = append(parts, text)
+		}
 	}
 	add(counts.Incomplete, humanize.Count(counts.Incomplete, "action")+" not done")
 	deferred := totals.Defer - totals.NotDeleted

@@ -82,7 +82,7 @@ func writeRetirement(out *cliutil.Text, request service.RetireRequest, result se
 	}
 	out.Printf("%s is retired. To undo that: mqhk target retire %[1]s --undo\n", name)
 	if hasMarks && result.HasScheduledPrune {
-		out.Printf("After the grace period, the prune of your policy deletes the marked copies. If the agent or mqhk run has --target, run: mqhk archive prune %s --apply\n", name)
+		out.Printf("After the grace period, the prune of your policy deletes the marked copies. If your scheduled runs leave it out with --target, run: mqhk archive prune %s --apply\n", name)
 	} else if hasMarks {
 		out.Printf("To delete the marked copies, run this after the grace period: mqhk archive prune %s --apply\n", name)
 	}
