@@ -62,6 +62,7 @@ func TestRecordRoundTrip(t *testing.T) {
 		t.Errorf("HasObserved = %v, %v before any observation", observed, err)
 	}
 	r := testRecord("1", firstNight)
+	r.SumTotals()
 	must(t, l.FinishRun(ctx, r))
 	got, err := l.Run(ctx, "1")
 	must(t, err)

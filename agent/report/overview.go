@@ -73,7 +73,7 @@ func newOverview(rec record.Record, invocation Invocation) overview {
 func newResult(rec record.Record, plans []record.Target, policy string) result {
 	r := result{name: plans[0].Name, policy: policy, plans: plans, health: healthOf(rec, plans...)}
 	for _, plan := range plans {
-		c := countChanges(plan, rec.DryRun) // in an apply, a task in mode plan counts as no change
+		c := countChanges(plan, rec.DryRun)
 		// An apply would skip these segments. With a transcript there is no apply: the
 		// operator submits the commands.
 		if rec.DryRun && finding.Has(plan.Findings, finding.OptInRequired) && !slices.Contains(rec.Run.Transcripts, plan.Name) {
@@ -244,8 +244,11 @@ func (c *changes) add(other changes) {
 }
 
 // countChanges counts a plan's changes. In a dry run, segments that wait for a store are
-// left out. In an apply, only actions that succeeded count.
+// left out. In an apply, only actions that succeeded count, so a task in mode plan has no changes.
 func countChanges(plan record.Target, isDryRun bool) changes {
+	if !isDryRun && plan.IsInModePlan() {
+		return changes{}
+	}
 	counted := sdk.Done
 	if isDryRun {
 		counted = sdk.Planned

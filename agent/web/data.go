@@ -74,7 +74,7 @@ func (s targetSummary) HoldsKnown() bool { return s.Holds != nil }
 func summarize(t *fleet.Target) targetSummary {
 	s := targetSummary{Target: t, Disk: t.LogSpace}
 	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
-	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Finished.Compare(b.LastRun.Finished) })
+	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Compare(b.LastRun) })
 	for _, task := range tasks {
 		s.LastRun = task.LastRun.Finished
 		s.SimulatedLastRun = task.LastRun.SimulatedAt

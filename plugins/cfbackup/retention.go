@@ -70,7 +70,9 @@ func (pl *planner) reusesActiveLogsWithin(m *zos.Member, period time.Duration) b
 func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 	var bytes float64
 	for _, plan := range pl.structures {
-		if plan.decision.needsBackups() && cmp.Or(plan.member.name, pl.target.Backup) == m.Name {
+		// If the reply about the last backup was not understood, the size is only an upper bound.
+		hasEstimate := plan.decision == backUp || !pl.readiness[plan.Name].isExplained
+		if plan.decision.needsBackups() && hasEstimate && cmp.Or(plan.member.name, pl.target.Backup) == m.Name {
 			bytes += float64(pl.repeatedSize(plan))
 		}
 	}

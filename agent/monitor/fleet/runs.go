@@ -61,6 +61,11 @@ type Run struct {
 	stores          []record.Store
 }
 
+// Compare orders runs as the ledger has recorded them. Their times cannot, because they are whole seconds.
+func (r *Run) Compare(other *Run) int {
+	return cmp.Or(cmp.Compare(r.seq, other.seq), cmp.Compare(r.index, other.index))
+}
+
 // newRun summarizes t, which is one of the tasks in rec. finishSeq is the row of rec in the audit log.
 func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r := &Run{

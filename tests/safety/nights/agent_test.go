@@ -123,7 +123,7 @@ func (a *agent) bookRun(rec record.Record, before files) {
 	var r report
 	a.decode(string(text), &r)
 	booked := a.book(r, before, a.listFiles())
-	if t := r.Targets[0]; !r.DryRun && (t.managesLog() || t.Task == "diagnostics") {
+	if !r.DryRun && (r.Targets[0].managesLog() || r.Targets[0].Task == "diagnostics") {
 		a.applies = append(a.applies, booked)
 	}
 }

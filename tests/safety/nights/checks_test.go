@@ -3,6 +3,7 @@
 package nights
 
 import (
+	"encoding/json"
 	"fmt"
 	"slices"
 	"strings"
@@ -17,6 +18,15 @@ type report struct {
 	Totals  totals
 	Targets []task
 	Prunes  []struct{ Deleted int64 }
+}
+
+// UnmarshalJSON leaves out the tasks of the policy in mode plan. They change nothing, so the totals of
+// the run must not count them either.
+func (r *report) UnmarshalJSON(text []byte) error {
+	type plain report
+	err := json.Unmarshal(text, (*plain)(r))
+	r.Targets = slices.DeleteFunc(r.Targets, func(t task) bool { return t.Policy == "trial" })
+	return err
 }
 
 // task is the result of one task on one target.

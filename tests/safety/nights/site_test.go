@@ -34,7 +34,8 @@ type design struct {
 
 	hasStore, hasWindow, hasHold, hasNote, isTight, savesPlans bool
 
-	prunesAtOnce, hasSmallBSDS, hasAgent bool
+	hasShortGrace, hasSmallBSDS, hasAgent bool
+	hasTrial                              bool // a further policy is in mode plan
 
 	unsaved                                    string
 	maxDeletes, maxPercent, keepNewest, margin int
@@ -66,7 +67,8 @@ func drawDesign(n int, r *rand.Rand) design {
 		}
 		return d
 	}
-	d.prunesAtOnce = n%4 < 2
+	d.hasTrial = n%5 == 0
+	d.hasShortGrace = n%4 < 2
 	d.hasStore = d.policy != "conservative" || oneIn(2)
 	if d.hasStore {
 		d.unsaved = oneOf(r, "", "save", "delete")
@@ -123,8 +125,8 @@ func newSite(t *testing.T, d design, r *rand.Rand, checked *tally) *site {
 	if d.hasStore {
 		s.check(os.Mkdir(s.path("vault"), 0o700))
 		grace := `grace_period = "14d"`
-		if d.prunesAtOnce {
-			grace = `grace_period = "0s"`
+		if d.hasShortGrace {
+			grace = `grace_period = "1h"` // without one, no listing would see a copy that the same command prunes
 		}
 		s.configure("store.hcl", `store "vault" {`, `kind = "directory"`, `path = "../vault"`, `library = "QGPL"`, grace, "}")
 	}
@@ -184,6 +186,10 @@ func (s *site) writePolicies() {
 		add(s.hasStore, "store = \"vault\"\nstrategy = %q", oneOf(s.rand, "conservative", "aggressive"))
 		add(!s.hasStore, `strategy = "conservative"`)
 		add(true, "}\n}")
+	}
+	if s.hasTrial {
+		add(true, "policy \"trial\" {\nmode = \"plan\"\nschedule { cron = \"0 1 * * *\" }\ntask %s {\ntargets = [\"%s/*\"]", task, s.platform())
+		add(true, "strategy = \"conservative\"\nunsaved = \"delete\"\n}\n}")
 	}
 	if s.kind == "zos" && s.policy != "conservative" { // their tasks for other platforms name a store
 		s.check(os.Mkdir(s.path("vault"), 0o700))

@@ -92,7 +92,7 @@ func NewRound(task guard.Task, checked guard.Result, inventories []recovery.Inve
 	}
 	for _, a := range checked.Withheld {
 		if optIn, ok := task.OptIn(a.Kind); ok {
-			round.withheld[a.Kind] = string(optIn.Kind)
+			round.withheld[a.Kind] = optIn.Kind
 		}
 	}
 	return round
