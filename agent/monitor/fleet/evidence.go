@@ -188,8 +188,7 @@ func (f *Fleet) newestRun(target, plugin string) *Run {
 	newest := &Run{}
 	for _, runs := range f.runsByTask[target] {
 		for _, r := range runs.latest {
-			isNewer := r.seq > newest.seq || r.seq == newest.seq && r.index > newest.index
-			if r.plugin == plugin && !r.failed && isNewer {
+			if r.plugin == plugin && !r.failed && r.Compare(newest) > 0 {
 				newest = r
 			}
 		}

@@ -131,6 +131,18 @@ func TestLastTaskOfNewerRunIsEvidence(t *testing.T) {
 	})
 }
 
+func TestTaskThatWaitedForRoomIsNewerEvidence(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(by("logs"))
+		waited := onEast(by("first"), "restore-first")
+		waited.Observed = "2026-01-07T06:00:16Z"
+		other := onEast(by("second"), "immediate")
+		other.Observed = "2026-01-07T06:00:14Z"
+		s.recordAll("1", waited, other)
+		equal(s, s.expect().Recoverability, monitor.RecoverableAfterRestore)
+	})
+}
+
 func TestRunsAndCountersOfTask(t *testing.T) {
 	withSite(t, logs(nightly), func(s *site) {
 		equal(s, s.expect("no-evidence").Tasks[0].State, monitor.Unknown)

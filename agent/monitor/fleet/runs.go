@@ -54,6 +54,7 @@ type Run struct {
 
 	// These are for [monitor.TaskEvidence].
 	evidenceAt      time.Time
+	lastSeen        time.Time // when the task last looked at the target
 	failed, standby bool
 	unsaved         bool // it planned to save a document, but did not
 	needsRestore    bool
@@ -62,8 +63,9 @@ type Run struct {
 }
 
 // Compare orders runs as the ledger has recorded them. Their times cannot, because they are whole seconds.
+// Within one run, a task that had to wait for disk space has seen the target later than its place says.
 func (r *Run) Compare(other *Run) int {
-	return cmp.Or(cmp.Compare(r.seq, other.seq), cmp.Compare(r.index, other.index))
+	return cmp.Or(cmp.Compare(r.seq, other.seq), r.lastSeen.Compare(other.lastSeen), cmp.Compare(r.index, other.index))
 }
 
 // newRun summarizes t, which is one of the tasks in rec. finishSeq is the row of rec in the audit log.
@@ -81,6 +83,10 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.Finished, _ = time.Parse(time.RFC3339, end.Time)
 	r.SimulatedAt, _ = time.Parse(time.RFC3339, end.SimulatedTime)
 	r.evidenceAt = evidenceTime(rec.Run, t, cmp.Or(r.SimulatedAt, r.Finished))
+	r.lastSeen, _ = time.Parse(time.RFC3339, t.Observed)
+	if t.ReadBack != nil {
+		r.lastSeen, _ = time.Parse(time.RFC3339, t.ReadBack.Observed)
+	}
 	r.kind = rec.Kind(t)
 	r.plugin = t.Checker()
 	r.isScript = t.Script != ""

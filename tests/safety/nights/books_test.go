@@ -126,7 +126,8 @@ func (s *site) book(r report, before, after files) bookedRun {
 	for _, name := range before.diagnostics.without(after.diagnostics) { // the first target looks after the system's files
 		add(s.targets[0], changes{files: one, fileBytes: exactly(before.sizes[name])})
 	}
-	for _, t := range r.Targets {
+	byTime := func(a, b task) int { return strings.Compare(a.lastSeen(), b.lastSeen()) } // a task may wait for disk space
+	for _, t := range slices.SortedStableFunc(slices.Values(r.Targets), byTime) {
 		if t.managesLog() {
 			run.logs[t.Name] = bookedLog{s.logSize(t.Name, after), t.fullName()}
 		}
@@ -135,6 +136,14 @@ func (s *site) book(r report, before, after files) bookedRun {
 	s.books.runs = append(s.books.runs, run)
 	s.checkResolved(r)
 	return run
+}
+
+// lastSeen returns the time at which a task last looked at its target.
+func (t task) lastSeen() string {
+	if t.ReadBack != nil {
+		return t.ReadBack.Observed
+	}
+	return t.Observed
 }
 
 func targetOf(segment string) string {

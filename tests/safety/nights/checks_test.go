@@ -48,6 +48,7 @@ type task struct {
 	Prunes   bool
 	Totals   totals
 	ReadBack *struct {
+		Observed                 string
 		Segments, Bytes, Deleted int64
 		BytesFreed               int64 `json:"bytes_freed"`
 	} `json:"read_back"`

@@ -247,7 +247,7 @@ func (s *site) parseAmount(text string) amount {
 var (
 	textHeading = regexp.MustCompile(`^ *[A-Z][A-Z ]*  [A-Z ]+$`)
 	textCell    = regexp.MustCompile(`\S+( \S+)*`)
-	textField   = regexp.MustCompile(`^ +(\* )?([a-z ]+): (.*)$`)
+	textField   = regexp.MustCompile(`^ *(\* )?([a-z ]+): (.*)$`)
 )
 
 // parseText reads the tables of a text report. A table that is too wide is a list of fields instead.

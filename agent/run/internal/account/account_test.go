@@ -255,6 +255,7 @@ func TestFindingsOfApply(t *testing.T) {
 	damage := finding.Finding{Code: finding.SegmentUnreadable, Severity: finding.Critical, Message: "damage", BlocksDeletion: true}
 	store := finding.Finding{Code: finding.StoreUnusable, Severity: finding.Warning, Message: "store"}
 	noImages := finding.Finding{Code: finding.ImagesNotRecorded, Severity: finding.Warning, Message: "no images"}
+	forecast := finding.New(finding.SegmentAtRisk, "forecast").WithMeasurement(1043, finding.Count)
 	plan := func(findings ...finding.Finding) *Round {
 		round := roundOf("a:delete", "delete:a:done", recovery.ByHousekeeper)
 		round.Findings = findings
@@ -295,6 +296,7 @@ func TestFindingsOfApply(t *testing.T) {
 		{"the final plan finds it worse", []*Round{plan(warning)}, plan(repeated.WithSeverity(finding.Critical)), "second"},
 		{"the final plan repeats it after a command", []*Round{withCommand(plan(warning))}, plan(repeated), "second"},
 		{"the images would fit now", []*Round{plan(noImages)}, plan(), "no images"},
+		{"the last backups were a little smaller", []*Round{withCommand(plan(forecast))}, plan(), "forecast"},
 		{"the final plan lacks data", []*Round{plan(warning)}, withGap(plan()), "first"},
 		{"the final plan has more deletes", []*Round{plan(warning)}, plan(repeated, other), "first"},
 		{"the final plan judges a command", []*Round{withCommand(plan())}, plan(other, remark), "other, remark"},
