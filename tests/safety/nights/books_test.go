@@ -128,7 +128,7 @@ func (s *site) book(r report, before, after files) bookedRun {
 	}
 	byTime := func(a, b task) int { return strings.Compare(a.lastSeen(), b.lastSeen()) } // a task may wait for disk space
 	for _, t := range slices.SortedStableFunc(slices.Values(r.Targets), byTime) {
-		if t.managesLog() {
+		if t.managesLog() && t.Observed != "" { // after a rejected plan, the views keep the last size
 			run.logs[t.Name] = bookedLog{s.logSize(t.Name, after), t.fullName()}
 		}
 	}
