@@ -310,6 +310,32 @@ func TestLedgerErrorDoesNotHideUnmountedStore(t *testing.T) {
 	}
 }
 
+// overtakenStore calls overtake just after it has found that the whole store is missing.
+type overtakenStore struct {
+	store.Catalog
+	overtake func()
+}
+
+func (s overtakenStore) CheckExists(ctx context.Context, queueManager string) error {
+	err := s.Catalog.CheckExists(ctx, queueManager)
+	if queueManager == "" && err != nil {
+		s.overtake()
+	}
+	return err
+}
+
+// The first copies of two targets are written at the same time, and one of them creates the store.
+func TestNewStoreIsNotMistakenForUnmounted(t *testing.T) {
+	s := newOneExtentFixture(t, "", false)
+	env := s.options(connect.Apply, "saved").Env
+	env.Backends = map[string]store.Store{
+		"vault": overtakenStore{Catalog: env.Backends["vault"].(store.Catalog), overtake: func() { s.apply("fast-startup") }},
+	}
+	if err := env.CheckMounted(t.Context(), "vault", mq.Target{Name: "QM2"}); err != nil {
+		t.Error(err)
+	}
+}
+
 // Each job that waits for room is tried again, whatever became of those before it, and reports
 // its own failure.
 func TestRetryForRoomReportsFailures(t *testing.T) {

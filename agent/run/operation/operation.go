@@ -291,27 +291,38 @@ func (e Env) CheckMounted(ctx context.Context, name string, target mq.Target) er
 	if !errors.Is(missingErr, store.ErrMissing) {
 		return missingErr
 	}
+	// Read the ledger before the store. Another target may be writing the store's first copy,
+	// which creates the directory before the ledger records its use.
+	isUsed, err := e.hasUsedStore(ctx, name)
+	if err != nil || !isUsed {
+		return err
+	}
 	if err := catalog.CheckExists(ctx, ""); !errors.Is(err, store.ErrMissing) {
 		return err
 	}
+	return missingErr
+}
+
+// hasUsedStore reports whether this host has saved a segment or a document in the named store.
+func (e Env) hasUsedStore(ctx context.Context, name string) (bool, error) {
 	withSegments, err := e.Ledger.ArchivedTargets(ctx, name, "")
 	if err != nil {
-		return err
+		return false, err
 	}
 	withDocuments, err := e.Ledger.DocumentTargets(ctx, name, "")
 	if err != nil {
-		return err
+		return false, err
 	}
 	for _, user := range slices.Concat(withSegments, withDocuments) {
 		watch, err := e.Ledger.Watch(ctx, user.Name)
 		if err != nil {
-			return err
+			return false, err
 		}
 		if !e.Ledger.IsShared() || watch.Host == e.Host { // another host may have its own directory
-			return missingErr
+			return true, nil
 		}
 	}
-	return nil
+	return false, nil
 }
 
 // errNoSidecar means that the connection has no sidecar file, as on z/OS or in a transcript.
