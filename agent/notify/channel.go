@@ -44,6 +44,10 @@ type channel struct {
 	unsaved    entries // the changes to sent that the ledger does not have yet
 	unreadable bool    // the last check could not read the ledger
 	startSeq   *int64  // the end of the audit log when the channel started; nil if a subscription must not begin there
+
+	// summariesFrom is when the channel started, or was last checked without a summary in its
+	// configuration. Its first summary is the first that falls due after this time.
+	summariesFrom time.Time
 }
 
 // run sends messages until stopping is closed, and then makes one last attempt.

@@ -53,7 +53,7 @@ func start(ctx context.Context, d Daemon, log *slog.Logger, sender sender) (stop
 			} else if stopping.Err() == nil {
 				c := &channel{
 					name: config.Name, daemon: d, log: log.With("channel", config.Name), sender: sender, holder: rand.Text(),
-					reloaded: make(chan struct{}, 1), sent: entries{}, unsaved: entries{},
+					reloaded: make(chan struct{}, 1), sent: entries{}, unsaved: entries{}, summariesFrom: time.Now(),
 				}
 				c.subscribe(ctx, config)
 				channels[c.name] = c

@@ -401,6 +401,23 @@ func TestChannelWorksAgainAfterItsRemoval(t *testing.T) {
 	})
 }
 
+// The first summary is the first that falls due after it was configured, even if that is before
+// the channel's first check.
+func TestFirstSummary(t *testing.T) {
+	channel := hook("ops", `on = ["summary"]`, `summary_at = "00:05"`)
+	synctest.Test(t, func(t *testing.T) {
+		time.Sleep(5*time.Minute - time.Second)
+		in := &inbox{}
+		startDaemon(t, openLedger(t), in, channel).run("QM1", "connection refused")
+		in.expect(t, awhile, "summary: 1 critical")
+	})
+	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
+		in.expect(t, awhile)
+		d.reload(channel)
+		in.expect(t, awhile)
+	})
+}
+
 func TestFailedSummaryIsRetried(t *testing.T) {
 	withDaemon(t, hook("ops", `on = ["summary"]`, `summary_at = "00:05"`), func(t *testing.T, d *fakeDaemon, in *inbox) {
 		d.show(func(s *fleet.Status) {

@@ -36,11 +36,15 @@ type Summary struct {
 func (c *channel) sendSummary(ctx context.Context, config policies.Channel, status fleet.Status) error {
 	daily, _ := schedule.Parse(config.SummaryCron, config.Timezone) // fails only if there is no summary
 	times, _ := daily.Missed(time.Time{}, time.Now(), 2)            // the last two
-	last := c.sent[summaryKey]
-	if len(times) < 2 || last != nil && !last.At.Before(times[1].At) {
+	if len(times) < 2 {
+		c.summariesFrom = time.Now()
 		return nil
 	}
-	if last != nil { // a new channel starts with the next summary
+	last := c.sent[summaryKey]
+	if last != nil && !last.At.Before(times[1].At) {
+		return nil
+	}
+	if last != nil || c.summariesFrom.Before(times[1].At) {
 		m := newSummary(ctx, c.daemon.Ledger(), config, status, Summary{From: times[0].At, To: times[1].At})
 		if err := c.send(ctx, config, m); err != nil {
 			return err
