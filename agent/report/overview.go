@@ -243,8 +243,9 @@ func (c *changes) add(other changes) {
 	c.laterImages += other.laterImages
 }
 
-// countChanges counts a plan's changes. In a dry run, segments that wait for a store are
-// left out. In an apply, only actions that succeeded count, so a task in mode plan has no changes.
+// countChanges counts the changes of one task. For a dry run, it counts the planned changes, except
+// those of segments that wait for a store. For an apply, it counts the actions that succeeded.
+// A task in mode plan performs no actions, so it has no changes in an apply.
 func countChanges(plan record.Target, isDryRun bool) changes {
 	if !isDryRun && plan.IsInModePlan() {
 		return changes{}

@@ -135,7 +135,7 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 			segments[i].Verdict = "in store only"
 		case s.Result == record.Absent && s.Verdict == recovery.Keep.String():
 			segments[i].Verdict = string(record.Absent)
-		case s.Result.IsRemovedByMQ(): // the reason is that of a plan that was still to keep it
+		case s.Result.IsRemovedByMQ(): // the plan's reason for keeping the segment no longer applies
 			segments[i].Reason = ""
 			segments[i].Explanation = "the queue manager no longer needed it"
 		case s.Result.IsDeleted() && record.IsReasonToNeedCopy(s.Reason) && !s.CopyIsNeeded:

@@ -123,8 +123,9 @@ const PageSets = "page sets"
 // IsWindowAtRisk reports whether f says that the system will not keep the log for a whole recovery window.
 func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
 
-// IsBSDSForecast reports whether f counts the archive logs that future structure backups will write.
-// It rests on the size of the last backups, which varies, so one smaller backup does not disprove it.
+// IsBSDSForecast reports whether f warns that future structure backups will push needed archive
+// logs out of the BSDS. The forecast is computed from the size of the last backups. That size
+// varies, so one smaller backup does not show that the problem has ended.
 func (f Finding) IsBSDSForecast() bool { return f.Code == SegmentAtRisk && f.Measurement.Unit == Count }
 
 // IsLossWithin reports whether f says that a backup inside a recovery window of this length has lost log.

@@ -62,8 +62,12 @@ type Run struct {
 	stores          []record.Store
 }
 
-// Compare orders runs as the ledger has recorded them. Their times cannot, because they are whole seconds.
-// Within one run, a task that had to wait for disk space has seen the target later than its place says.
+// Compare returns -1 if r is older than other, +1 if it is newer, and 0 if they are the same.
+// It uses the order of the ledger, because two runs can end in the same second.
+//
+// The tasks of one run are ordered by when they last observed the target, and then by their
+// position in the record. A task that had to wait for disk space can come first in the record,
+// and yet have the newest observation.
 func (r *Run) Compare(other *Run) int {
 	return cmp.Or(cmp.Compare(r.seq, other.seq), r.lastSeen.Compare(other.lastSeen), cmp.Compare(r.index, other.index))
 }

@@ -4,8 +4,8 @@
 // A site is drawn from a platform or LogManagement, a bundled policy, and a store, a recovery window,
 // a hold, a note, limits, a second policy, a second queue manager and a tight disk. On each of its
 // nights, the test lists the files of the estate and the store, plans, applies, and lists them again.
-// Some applies are of a saved plan, hours after it was made. The test never asks the apply what it did.
-// It checks that:
+// Some nights apply a saved plan, hours after it was made. The test learns what an apply did from the
+// two listings, and not from its report. It checks that:
 //
 //  1. each segment that has left the system is one that the plan removes or marks, and each other
 //     file is one that the plan names;

@@ -112,7 +112,7 @@ func (t Task) afterFinalPlan(open []found) []found {
 			result = append(result, old)
 		case old.Code == finding.ImagesNotRecorded: // the images may fit now, but this run records none
 			result = append(result, old)
-		case old.IsBSDSForecast(): // only other settings end it, and a run changes none
+		case old.IsBSDSForecast(): // the remedy is a new setting, such as MAXARCH, and a run changes no settings
 			result = append(result, old)
 		default:
 			result = append(result, found{Finding: resolved(old.Finding)})
