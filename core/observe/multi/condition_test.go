@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 )
@@ -94,6 +95,22 @@ func (h fakeHost) condition(t *testing.T) string {
 		}
 	}
 	return strings.Join(parts, ", ")
+}
+
+// An instance that takes part in an election is running, so strmqm would not help.
+func TestElectionOfNativeHA(t *testing.T) {
+	host := defaultLog().with(dspmq, "QMNAME(QM1) STATUS(Negotiating)")
+	for _, reply := range []string{"AMQ8146E: IBM MQ queue manager not available.", "AMQ8478E: Replica queue manager.", "AMQ9999E: Another failure."} {
+		facts := host.failing(qmstatus, reply).read(t)
+		found := finding.Select(facts.Inventory.Findings, []finding.Subject{{Code: finding.QueueManagerNotRunning}})
+		if len(found) != 1 || !found[0].BlocksDeletion {
+			t.Fatalf("with %s: got %v", reply, facts.Inventory.Findings)
+		}
+		remedy := found[0].CompleteRemedy(mq.Target{Name: "QM1", Platform: mq.Multiplatforms}).Remedy
+		if !strings.Contains(remedy, "electing") || strings.Contains(remedy, "strmqm") {
+			t.Errorf("with %s, the remedy is %q", reply, remedy)
+		}
+	}
 }
 
 // Only missing data makes a node of an HA cluster passive.

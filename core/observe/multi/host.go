@@ -42,7 +42,11 @@ var (
 // a failure to match does not prove that the queue manager is running.
 var notRunningPrefixes = []string{
 	"running ", "replica", "starting", "quiescing", "ending", "ended", "recover", "disaster", "not available", "status not available", "being deleted",
+	negotiating,
 }
+
+// negotiating is the dspmq state of a Native HA instance while the instances elect the active one.
+const negotiating = "negotiating"
 
 // checkRunning blocks deletion unless the queue manager is running on this host, because
 // two hosts that prune the same log cannot coordinate.
@@ -95,6 +99,9 @@ func (r *logReader) checkRunning() {
 	}
 	f := finding.New(finding.QueueManagerNotRunning, "the queue manager is not running on this host: %s", reason)
 	switch {
+	case hasAnyPrefix(dspmqState, []string{negotiating}):
+		f = f.WithRemedy("The Native HA instances are electing the active one, which normally takes seconds. " +
+			"If the election does not end, check that a majority of the instances are running and can reach each other: `dspmq -m {manager} -o nativeha -x`.")
 	case r.isDeleted():
 		f = f.WithRemedy("If it was deleted, run `mqhk target retire {target}`, and then remove it from the configuration. Otherwise check its name, the host and mqs.ini.")
 	case r.Target.HACluster:

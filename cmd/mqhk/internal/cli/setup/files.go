@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
+	"os/user"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -56,6 +57,9 @@ func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string,
 // checkUnconfigured returns an error if dir holds any part of a configuration.
 func checkUnconfigured(dir string) error {
 	entries, err := os.ReadDir(dir)
+	if errors.Is(err, fs.ErrPermission) {
+		return cliutil.Usagef("%v", withAccessAdvice(err))
+	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return cliutil.Usagef("cannot write the configuration: %v; name another directory with --config", err)
 	}
@@ -65,6 +69,20 @@ func checkUnconfigured(dir string) error {
 		}
 	}
 	return nil
+}
+
+// withAccessAdvice adds what to do if err says that access is denied. The usual cause is
+// "sudo -u mqm mqhk init", which stays in the directory of the user who typed it.
+func withAccessAdvice(err error) error {
+	if !errors.Is(err, fs.ErrPermission) {
+		return err
+	}
+	name := "this user"
+	if current, err := user.Current(); err == nil {
+		name = "user " + current.Username
+	}
+	return fmt.Errorf("%w\nmqhk init must create its files where %s can write. Change to such a directory, "+
+		"for example that user's home directory, or name one with --config", err, name)
 }
 
 // createdPaths lists the files and directories that this command created, so that they
@@ -89,7 +107,7 @@ func (c *createdPaths) mkdirAll(dir string) error {
 		}
 	}
 	if err := os.Mkdir(dir, 0o755); err != nil {
-		return err
+		return withAccessAdvice(err)
 	}
 	*c = append(*c, createdPath{path: dir})
 	return nil
@@ -102,7 +120,7 @@ func (c *createdPaths) mkdirTree(dir string) error {
 		return err
 	}
 	if err := acl.Mkdir(dir); err != nil {
-		return err
+		return withAccessAdvice(err)
 	}
 	*c = append(*c, createdPath{path: dir, isTree: true})
 	return nil
@@ -111,7 +129,7 @@ func (c *createdPaths) mkdirTree(dir string) error {
 // writeFile creates a file. It fails if the file exists.
 func (c *createdPaths) writeFile(path, text string) error {
 	if err := cliutil.CreateFile(path, 0o644, strings.NewReader(text)); err != nil {
-		return err
+		return withAccessAdvice(err)
 	}
 	*c = append(*c, createdPath{path: path})
 	return nil
