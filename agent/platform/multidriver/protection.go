@@ -18,7 +18,11 @@ func (Driver) CheckProtection(ctx context.Context, source platform.ProtectionSou
 	name := target.Name
 	switch inventory.Remover {
 	case recovery.ByHousekeeper:
-		return platform.Protection{}
+		var protection platform.Protection
+		for _, f := range finding.Select(inventory.Findings, []finding.Subject{{Code: finding.OthersMayDelete, Object: finding.LogManagement}}) {
+			protection.Warnings = append(protection.Warnings, f.Message+". "+f.Remedy)
+		}
+		return protection
 	case recovery.ByManagerOnceArchived:
 		warning := fmt.Sprintf("%s removes extents itself once they are marked as archived (LogManagement=Archive) and ignores holds and notes: "+
 			"the required extents survive only in a store, which its archive task must name", name)

@@ -202,6 +202,7 @@ func (r *logReader) readLinearLog() {
 	r.resolveLineage()
 	r.facts.PastPoints = r.PastPoints
 	r.buildInventory()
+	r.reportReuse()
 	_ = r.readFileSystem() // the free space is optional
 	r.reportUnchecked()
 }

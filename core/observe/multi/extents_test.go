@@ -44,7 +44,7 @@ func TestNonExtentFiles(t *testing.T) {
 		findings string
 	}{
 		{log: host, deleted: "S0000000-S0000003"},
-		{log: host.with(activeDir, listing+fileLine("R0000009.LOG")), reuse: 1, deleted: "S0000000-S0000003", findings: "not-checked"},
+		{log: host.with(activeDir, listing+fileLine("R0000009.LOG")), reuse: 1, deleted: "S0000000-S0000003", findings: "others-may-delete"},
 		{log: replicated, reuse: 1},
 	} {
 		facts := c.log.read(t)

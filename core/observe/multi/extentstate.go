@@ -60,7 +60,7 @@ func (r *logReader) checkNoneWaits(extents []extentAtOffset) {
 	waiting, isKnown := OldestUnarchived(r.status.object)
 	_, isReported := r.status.attribute("ARCHLOG")
 	size, _ := r.status.attribute("ARCHSZ")
-	isInDoubt := strings.Trim(size, "0") != "" || size == "" && !isReported
+	isInDoubt := isAboveZero(size) || size == "" && !isReported
 	if !isKnown || waiting != "" || !isInDoubt || len(extents) == 0 {
 		return
 	}

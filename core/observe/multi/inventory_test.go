@@ -65,7 +65,7 @@ func TestVerifyDirectory(t *testing.T) {
 		{"the listing shows no owners", base.with(activeDir, strings.ReplaceAll(listing, " 2026-05-27T20:00:00.123456789Z mqm:mqm -rw-rw----", "")), defaultDeleted, "not-checked"},
 		{"directory not listed", base.without(activeDir), "", "no-response"},
 		{"truncated listing", base.with(activeDir, listing+"S0000133.LOG\n"), "", "response-invalid"},
-		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "log-not-identified not-checked"},
+		{"no extents", base.with(activeDir, "R0000001.LOG 16785408\n"), "", "log-not-identified others-may-delete"},
 	})
 }
 

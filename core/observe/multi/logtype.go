@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
-	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // readLogType determines the log type (circular, linear or replicated) and the log
@@ -100,39 +99,57 @@ func (r *logReader) resolveLogManagement() (LogManagement, string) {
 	return management, ""
 }
 
-// checkManualManagement checks that a queue manager whose qm.ini implies
-// LogManagement=Manual does not in fact manage its own log. Only a queue manager that
-// does so keeps extents for reuse. Their names start with R (Rnnnnnnn.LOG; IBM topic
-// "What logs look like"), and REUSESZ is their total size.
+// reuseSign returns what shows that a queue manager keeps extents for reuse although its qm.ini
+// implies LogManagement=Manual, or "" if nothing does. The names of such extents start with R
+// (Rnnnnnnn.LOG; IBM topic "What logs look like"), and REUSESZ is their total size.
 //
-// If REUSESZ is not zero, then qm.ini is truncated or was edited without a restart. Both
-// mqhk and the queue manager would remove extents, so deletion is blocked. If REUSESZ is
-// zero or absent, any R files may be left over from an earlier setting; they are only
-// listed among the checks that could not be made.
+// That has two possible causes, which mqhk cannot tell apart. MQ may prepare its next extents under
+// these names with any setting. Or qm.ini was edited without a restart, so that MQ still manages the
+// log itself. In both cases, mqhk may delete the extents that no recovery needs.
+func (r *logReader) reuseSign() string {
+	if r.facts.Log.Type != Linear || r.facts.Log.Management != Manual {
+		return ""
+	}
+	if size, _ := r.status.attribute("REUSESZ"); isAboveZero(size) {
+		return "REUSESZ(" + size + ")"
+	}
+	return joinNames(r.facts.Reuse)
+}
+
+// isAboveZero reports whether a size in DISPLAY QMSTATUS is neither blank nor 0.
+func isAboveZero(size string) bool { return strings.Trim(size, "0") != "" }
+
+// checkManualManagement blocks deletion if the queue manager seems to run with
+// LogManagement=Archive, whatever qm.ini says. It then waits for extents to be archived, so somebody
+// may rely on their copies. ARCHLOG is the other sign of that; see resolveLogManagement.
 func (r *logReader) checkManualManagement() {
-	log := &r.facts.Log
-	if log.Type != Linear || log.Management != Manual {
+	sign := r.reuseSign()
+	waiting, _ := r.status.attribute("ARCHSZ")
+	if sign == "" || !isAboveZero(waiting) {
 		return
 	}
-	reuseSize, _ := r.status.attribute("REUSESZ")
-	size, err := strconv.Atoi(reuseSize)
-	reuseFilesText := ""
-	if len(r.facts.Reuse) > 0 {
-		reuseFilesText = fmt.Sprintf(", %s in %s (%s)", humanize.Count(len(r.facts.Reuse), "R file"), log.Directory, joinNames(r.facts.Reuse))
-	}
-	if reuseSize == "" || err == nil && size == 0 {
-		if reuseFilesText != "" {
-			r.unchecked = append(r.unchecked, "whether the queue manager removes extents itself: qm.ini implies LogManagement=Manual, but reuse extents exist"+reuseFilesText)
-		}
-		return
-	}
-	r.Report(finding.New(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager keeps extents for "+
-		"reuse, as it does when it manages the log itself: DISPLAY QMSTATUS reports "+
-		"REUSESZ(%s)%s. If qm.ini was edited, restart the queue manager; if the "+
-		"extents are left over, remove them with RESET QMGR TYPE(REDUCELOG)", reuseSize, reuseFilesText).
-		WithRemedy("Restart the queue manager if qm.ini was edited. Remove leftover R extents with RESET QMGR TYPE(REDUCELOG)."))
-	log.Management = ""
+	r.Report(finding.New(finding.LogNotIdentified, "qm.ini implies LogManagement=Manual, but the queue manager keeps extents for reuse (%s), "+
+		"and DISPLAY QMSTATUS reports extents waiting to be archived: ARCHSZ(%s)", sign, waiting).
+		WithRemedy("If qm.ini was edited, restart the queue manager, so that it uses the new setting."))
+	r.facts.Log.Management = ""
 	r.setRemover()
+}
+
+// reportReuse says that the queue manager may still remove extents itself; see reuseSign. That is a
+// warning only if a hold, a note or a recovery window keeps log, because MQ knows none of them.
+func (r *logReader) reportReuse() {
+	sign := r.reuseSign()
+	if sign == "" {
+		return
+	}
+	f := finding.New(finding.OthersMayDelete, "qm.ini implies LogManagement=Manual, but the queue manager keeps extents for reuse (%s). "+
+		"If it still manages the log itself, it may remove the log that a hold, a note or a recovery window keeps", sign)
+	f = f.About(finding.LogManagement).WithRemedy("If LogManagement in qm.ini was changed after the queue manager started, restart the queue manager. " +
+		"Otherwise MQ only prepares its next extents under these names, and removes no log.")
+	if len(r.Holds) == 0 && len(observe.KeepingNotes(r.notes)) == 0 && r.Target.RecoveryWindow == 0 {
+		f = f.WithSeverity(finding.Info)
+	}
+	r.Report(f)
 }
 
 // setRemover records whether mqhk or the queue manager removes extents. If the log type
@@ -157,7 +174,7 @@ func OldestUnarchived(status mqsc.Object) (extent string, known bool) {
 		return observe.Attribute(status, "ARCHLOG"), true
 	}
 	_, hasSizes := status.Get("RECSZ")
-	return "", hasSizes && strings.Trim(observe.Attribute(status, "ARCHSZ"), "0") == ""
+	return "", hasSizes && !isAboveZero(observe.Attribute(status, "ARCHSZ"))
 }
 
 func (r *logReader) readOldestUnarchived() {

@@ -80,8 +80,8 @@ func TestSecondReading(t *testing.T) {
 }
 
 // The log type and management mode are unknown if the sources disagree or are silent. R
-// files (Rnnnnnnn.LOG) are extents that a queue manager keeps for reuse when it manages
-// the log itself, and REUSESZ is their size.
+// files (Rnnnnnnn.LOG) are extents that a queue manager keeps for reuse,
+// and REUSESZ is their size.
 func TestLogTypeAndManagement(t *testing.T) {
 	base := defaultLog()
 	editIni := func(old, replacement string) fakeHost { return base.edit(t, qmini, old, replacement) }
@@ -102,9 +102,11 @@ func TestLogTypeAndManagement(t *testing.T) {
 		{"Archive", withManagement("Archive"), "", ""},
 		{"unknown management mode", withManagement("Sometimes"), "", "log-not-identified"},
 		{"Manual, and an extent is waiting to be archived", base.edit(t, qmstatus, "ARCHLOG( )", "ARCHLOG(S0000101.LOG)"), "", "log-not-identified"},
-		{"Manual, and there are R files", base.with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
-		{"explicit Manual, and there are R files", withManagement("Manual").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "not-checked"},
-		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), "", "log-not-identified"},
+		{"Manual, and there are R files", base.with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "others-may-delete"},
+		{"explicit Manual, and there are R files", withManagement("Manual").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, "others-may-delete"},
+		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), defaultDeleted, "others-may-delete"},
+		{"Manual, with extents for reuse and extents to archive", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16) ARCHSZ(16)"), "", "log-not-identified"},
+		{"Manual, with extents for reuse and none to archive", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16) ARCHSZ(0)"), defaultDeleted, "others-may-delete"},
 		{"Manual, and none is held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(0)"), defaultDeleted, ""},
 		{"Manual, and REUSESZ is blank", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ( )"), defaultDeleted, ""},
 		{"Automatic, and there are R files", withManagement("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/core/internal/wal"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/core/sim/variant"
 	"github.com/mqhk/mqhk/core/sizing"
 )
 
@@ -78,10 +79,24 @@ func (m *Manager) listExtents(kind mq.ExtentKind) []int {
 
 // reusable returns the numbers of the files that the queue manager keeps for reuse.
 func (m *Manager) reusable() []int {
-	if !m.linear() || m.settings.Management == mqini.Manual {
+	if !m.preparesForReuse() {
 		return nil
 	}
 	return m.listExtents(mq.ReuseExtent)
+}
+
+// preparesForReuse reports whether the queue manager keeps its next extents under R names.
+func (m *Manager) preparesForReuse() bool {
+	return m.linear() && (m.settings.Management != mqini.Manual || m.host.variants.Has(variant.ReuseUnderManual))
+}
+
+// createExtent creates an empty extent. The caller accounts for its space.
+func (m *Manager) createExtent(name string) error {
+	f, err := m.host.disk.Create(m.activeFile(name))
+	if err != nil {
+		return err
+	}
+	return errors.Join(f.Truncate(m.fileBytes()), f.Close())
 }
 
 // createLog creates the control file and the primary extents.
@@ -101,14 +116,10 @@ func (m *Manager) createLog() error {
 		name := mq.ExtentName(mq.WrapExtentNumber(s.First + i))
 		if !m.linear() {
 			name = mq.ExtentName(m.firstRingFile() + i)
-		} else if i > 0 && s.Management != mqini.Manual {
+		} else if i > 0 && m.preparesForReuse() {
 			name = reuseName(name)
 		}
-		f, err := h.disk.Create(m.activeFile(name))
-		if err != nil {
-			return err
-		}
-		if err := errors.Join(f.Truncate(size), f.Close()); err != nil {
+		if err := m.createExtent(name); err != nil {
 			return err
 		}
 	}
@@ -251,6 +262,11 @@ func (m *Manager) release(points engine.RecoveryPoints) error {
 			return err
 		}
 		return m.removeExtents(m.spareFiles(slices.Max(m.state.Run.Demand[:])))
+	}
+	if management == mqini.Manual && m.preparesForReuse() && len(m.reusable()) == 0 && m.host.quota.Take(m.fileBytes()) == nil {
+		if err := m.createExtent(reuseName(m.extentName(points.Restart.Segment + 1))); err != nil {
+			return err
+		}
 	}
 	// Release the oldest extent first, so that no gap appears.
 	var err error

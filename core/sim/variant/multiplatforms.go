@@ -18,6 +18,7 @@ const (
 	ExtentChanges           Name = "extent-changes"
 	CircularFromOtherNumber Name = "circular-from-other-number"
 	ExtentBeginsWithZeros   Name = "extent-begins-with-zeros"
+	ReuseUnderManual        Name = "reuse-under-manual"
 	ArchlogOmitted          Name = "archlog-omitted"
 	ArchlogCurrent          Name = "archlog-current"
 	ReleaseAtCheckpoint     Name = "release-at-checkpoint"

@@ -50,6 +50,8 @@ var multiplatforms = []Variant{
 		Layout: replace("QMSTATUS", `LOGEXTSZ\(264\)`, "LOGEXTSZ(256)")},
 	{Name: variant.CircularFromOtherNumber, Sites: circularSite,
 		Doc: "The files of a circular log are not numbered from 0, as after migmqlog."},
+	{Name: variant.ReuseUnderManual, Sites: []string{"manual"},
+		Doc: "With LogManagement=Manual too, MQ prepares its next extents under R names, and REUSESZ counts them."},
 	{Name: variant.ArchlogOmitted, Sites: linearSites,
 		Doc:    "ARCHLOG is omitted, not blank, when no extent waits.",
 		Layout: replace("QMSTATUS", `ARCHLOG\( *\)`, "")},
