@@ -66,6 +66,11 @@ linters:
             - $gostd
             - github.com/mqhk/mqhk/core/finding
             - github.com/mqhk/mqhk/internal/humanize
+        second-opinion:
+          files: ["${config-path}/agent/internal/secondopinion/**", "!$test"]
+          list-mode: strict
+          allow:
+            - $gostd
         guard:
           files: ["${config-path}/agent/run/internal/guard/**", "!$test"]
           deny:

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/secondopinion"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
@@ -93,6 +94,8 @@ type Snapshot struct {
 	Inventories []recovery.Inventory // one per queue manager
 	// Info describes a segment on the system, and returns the zero value for any other.
 	Info func(recovery.SegmentID) SegmentInfo
+	// SecondOpinion is a separate reading of MQ's reply in this observation; see [Recorder].
+	SecondOpinion secondopinion.Log
 
 	// Reverted is set if the log was reverted to an older state, for example by a restore
 	// of the disk, and no run in apply mode has recorded that yet. The first such run

@@ -232,3 +232,23 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 		t.Errorf("catalog %v, want %v", got, before)
 	}
 }
+
+// The observer overlooks the holds here, because it reads another ledger than the run does.
+func TestSecondOpinionKeepsHeldArchiveLogs(t *testing.T) {
+	testrun.Slow(t)
+	for on, isRefused := range map[string]bool{"QSG1": true, "QM01": true, "QMBK": false} {
+		fixture := newGroupFixture(t, 0)
+		name := fixture.archiveLog("QM01", logCopy1, 1)
+		fixture.forcePlannedActions(sdk.KindDelete, name)
+		options := fixture.options(connect.Apply, "delete")
+		options.Ledger = newGroupFixture(t, 0).ledger
+		_, err := options.Ledger.AddHold(t.Context(), ledger.Hold{Target: on, Reason: "support case"})
+		fixture.must(err)
+		rec, err := Run(t.Context(), options)
+		fixture.must(err)
+		refusals := finding.Select(rec.Targets[0].Findings, []finding.Subject{{Code: finding.GuardRefused, Object: finding.SecondOpinion}})
+		if isKept := slices.Contains(fixture.cataloguedLogs(), name); isKept != isRefused || (len(refusals) > 0) != isRefused {
+			t.Errorf("with a hold on %s, %s is kept: %v; the findings are %v", on, name, isKept, rec.Targets[0].Findings)
+		}
+	}
+}

@@ -162,6 +162,8 @@ func (f Finding) NeedsApply() bool {
 		return f.Object == Copies
 	case LogFull:
 		return f.Object == Rollback
+	case GuardRefused:
+		return f.Object == SecondOpinion
 	case LimitReached: // it compares what the applies have left
 		return f.Severity > Info
 	}
@@ -174,6 +176,14 @@ func (f Finding) IsEvent() bool { return f.Code.Has(IsEvent) }
 // ActiveLog is the object of a [LogFull] finding that more disk space cannot resolve, and of a
 // finding that media images could cause the rollback of a unit of work.
 const ActiveLog = "active log"
+
+// SecondOpinion is the object of a [GuardRefused] finding about a delete that the retention rule
+// permits, and that the separate check of MQ's reply has refused.
+const SecondOpinion = "second opinion"
+
+// LogManagement is the object of an [OthersMayDelete] finding about a queue manager that may remove
+// extents itself, although qm.ini says that it does not.
+const LogManagement = "LogManagement"
 
 // WaitsForUnit reports whether f says that media images wait for a unit of work to end.
 func (f Finding) WaitsForUnit() bool { return f.Code == ImagesNotRecorded && f.Object == ActiveLog }

@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/secondopinion"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/classify"
@@ -56,7 +57,8 @@ func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // Observe reads the queue manager's journal.
 func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target, _ platform.Retention) (platform.Snapshot, error) {
-	state, err := ibmi.ReadJournal(ctx, querier, target.Unlabelled())
+	recorder := &platform.Recorder{Querier: querier, Selects: func(q mq.Query) bool { return q.Language == mq.UsrSpc }}
+	state, err := ibmi.ReadJournal(ctx, recorder, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -68,6 +70,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		MinReserve:  2,
 		MaxReserve:  10,
 		Locate:      state.Locate,
+
+		SecondOpinion: secondopinion.IBMi(recorder.Reply),
 	}
 	for _, r := range state.Receivers {
 		infos[r.ID] = platform.SegmentInfo{

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/secondopinion"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/classify"
@@ -59,7 +60,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		batches.AfterListing = nil
 	}
 	ctx = connect.ExpectBatches(ctx, batches)
-	state, err := multi.ReadExtents(ctx, querier, target.Unlabelled())
+	recorder := &platform.Recorder{Querier: querier, Selects: isStatusQuery}
+	state, err := multi.ReadExtents(ctx, recorder, target.Unlabelled())
 	if err != nil {
 		return platform.Snapshot{}, err
 	}
@@ -74,6 +76,8 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		Directory:   state.Log.Directory,
 		Foreign:     make(map[string]bool, len(state.Foreign)),
 		Locate:      func(c recovery.Copy) (recovery.Place, bool) { return locateCopy(state.Inventory, c) },
+
+		SecondOpinion: secondopinion.Multiplatforms(recorder.Reply),
 	}
 	if len(state.Extents) > 0 && !state.Inventory.IsCircular() {
 		snapshot.RealDirectory, snapshot.ResolveErr = resolveDirectory(ctx, querier, target, snapshot.Directory)
@@ -108,6 +112,10 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 		return info
 	}
 	return snapshot, nil
+}
+
+func isStatusQuery(q mq.Query) bool {
+	return q.Language == mq.MQSC && (q.Text == queries.Status || q.Text == queries.LogStatus)
 }
 
 func resolveDirectory(ctx context.Context, querier mq.Querier, target mq.Target, path string) (observe.DirectoryID, error) {

@@ -132,7 +132,6 @@ func TestOneSourceRefuses(t *testing.T) {
 		{"LINEAR", "LINEAR\n LogManagement=Archive", true},
 		{"LINEAR", "LINEAR\n LogManagement=Perhaps", true},
 		{"S0000009.LOG", "?", false},
-		{"S0000005.LOG", "?", true},
 		{"=/log/", "=/other/", false},
 	} {
 		h, w := newFaultyHost()
@@ -149,7 +148,7 @@ func TestOneSourceRefuses(t *testing.T) {
 }
 
 func TestStatusChangesBetweenDeletes(t *testing.T) {
-	for _, status := range []string{strings.ReplaceAll(linearStatus, "/log/", "/moved/"), strings.ReplaceAll(linearStatus, "5.LOG", "3.LOG")} {
+	for _, status := range []string{strings.ReplaceAll(linearStatus, "/log/", "/moved/"), strings.ReplaceAll(linearStatus, "9.LOG", "3.LOG")} {
 		h, w := newFaultyHost()
 		_, _, err := w.Remove(t.Context(), third)
 		must(t, err)

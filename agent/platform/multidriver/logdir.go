@@ -194,22 +194,6 @@ func closedExtentNumber(name string, status logStatus) (int, error) {
 	return number, nil
 }
 
-// requireBeforeRestart returns an error unless an extent is older than RECLOG. Extents
-// needed for a restart are kept regardless of policy.
-func requireBeforeRestart(number int, status logStatus) error {
-	if status.restart == "" {
-		return nil
-	}
-	_, restart, err := mq.ParseExtent(status.restart)
-	if err != nil {
-		return fmt.Errorf("RECLOG(%s): %w", status.restart, err)
-	}
-	if mq.ExtentDistance(number, restart) <= 0 {
-		return fmt.Errorf("%s is required for a restart: RECLOG(%s)", mq.ExtentName(number), status.restart)
-	}
-	return nil
-}
-
 // sidecarPath returns the path of the sidecar file for the log in logPath. The file is
 // beside the log control file and not in the data directory, so that it survives when the
 // data is restored from a backup and rolled forward.

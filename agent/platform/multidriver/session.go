@@ -121,7 +121,6 @@ type logStatus struct {
 	path       string // LOGPATH: the directory of the extents
 	logType    string // LOGTYPE
 	current    string // CURRLOG: the extent being written
-	restart    string // RECLOG: the oldest extent that a restart needs
 	hasArchLog bool   // ARCHLOG, the oldest extent waiting to be archived, is known
 
 	received time.Time // by the clock of this machine
@@ -145,10 +144,7 @@ func (s *session) cacheStatus(queueManager string, parsed mqsc.Response) {
 			continue
 		}
 		attribute := func(name string) string { value, _ := object.Get(name); return value }
-		status := logStatus{
-			path: attribute("LOGPATH"), logType: strings.ToUpper(attribute("LOGTYPE")),
-			current: attribute("CURRLOG"), restart: attribute("RECLOG"),
-		}
+		status := logStatus{path: attribute("LOGPATH"), logType: strings.ToUpper(attribute("LOGTYPE")), current: attribute("CURRLOG")}
 		_, status.hasArchLog = multi.OldestUnarchived(object)
 		status.received = time.Now()
 		s.cache.mu.Lock()

@@ -28,7 +28,6 @@ import (
 // against the queue manager's last known status (see [logStatus]):
 //
 //   - CURRLOG is the extent being written. Older extents are called closed.
-//   - RECLOG is the oldest extent that a restart needs.
 //   - ARCHLOG is the oldest extent that has yet to be marked as archived.
 type writer struct {
 	platform.Unsupported
@@ -253,7 +252,7 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 }
 
 // Remove deletes one extent. The extent must be a log extent (Snnnnnnn.LOG) in the queue
-// manager's log directory and be older than both CURRLOG and RECLOG. The file must also
+// manager's log directory and be older than CURRLOG. The file must also
 // still have the fingerprint (size, modification time and so on) that the plan recorded.
 // Only a linear log with LogManagement=Manual allows this; in other modes MQ deletes
 // extents itself.
@@ -311,14 +310,13 @@ func (dir *logDir) checkRemoval(r connect.Removal, status logStatus) error {
 	if err := dir.requireManual(status); err != nil {
 		return err
 	}
-	number, err := closedExtentNumber(r.Segment.Name, status)
-	if err == nil {
-		err = requireBeforeRestart(number, status)
+	if _, err := closedExtentNumber(r.Segment.Name, status); err != nil {
+		return err
 	}
-	if err == nil && r.Fingerprint == "" {
-		err = fmt.Errorf("%w: no fingerprint was given", connect.ErrFileChanged)
+	if r.Fingerprint == "" {
+		return fmt.Errorf("%w: no fingerprint was given", connect.ErrFileChanged)
 	}
-	return err
+	return nil
 }
 
 // Sync makes deletions durable, and verifies that each open directory is still the queue

@@ -42,26 +42,23 @@ func TestRemoveRefuses(t *testing.T) {
 		noFingerprint := fx.removal(100)
 		noFingerprint.Fingerprint = ""
 		w := fx.writer()
-		// CURRLOG is the current extent and RECLOG the restart point, as DISPLAY QMSTATUS
-		// calls them.
+		// CURRLOG is the current extent, as DISPLAY QMSTATUS calls it.
 		for name, test := range map[string]struct {
 			removal connect.Removal
 			// text that the error must contain
 			want string
 		}{
-			"current extent":          {fx.removal(130), "CURRLOG"},
-			"after the current one":   {removalOf("S0000131.LOG"), "CURRLOG"},
-			"restart point":           {fx.removal(112), "RECLOG"},
-			"after the restart point": {fx.removal(120), "RECLOG"},
-			"kept for reuse":          {removalOf("R0000007.LOG"), "reuse"},
-			"control file":            {removalOf("amqhlctl.lfh"), "not a log extent name"},
-			"name is a path":          {removalOf("../amqhlctl.lfh"), "not a log extent name"},
-			"symlink":                 {fx.removal(101), "has changed"},
-			"hard link":               {fx.removal(102), "has changed"},
-			"directory":               {fx.removal(103), "has changed"},
-			"modified":                {original, "has changed"},
-			"no fingerprint":          {noFingerprint, "has changed"},
-			"missing":                 {removalOf("S0000099.LOG"), "S0000099.LOG"},
+			"current extent":        {fx.removal(130), "CURRLOG"},
+			"after the current one": {removalOf("S0000131.LOG"), "CURRLOG"},
+			"kept for reuse":        {removalOf("R0000007.LOG"), "reuse"},
+			"control file":          {removalOf("amqhlctl.lfh"), "not a log extent name"},
+			"name is a path":        {removalOf("../amqhlctl.lfh"), "not a log extent name"},
+			"symlink":               {fx.removal(101), "has changed"},
+			"hard link":             {fx.removal(102), "has changed"},
+			"directory":             {fx.removal(103), "has changed"},
+			"modified":              {original, "has changed"},
+			"no fingerprint":        {noFingerprint, "has changed"},
+			"missing":               {removalOf("S0000099.LOG"), "S0000099.LOG"},
 		} {
 			_, state, err := w.Remove(t.Context(), test.removal)
 			if state != sdk.Failed || !errorContains(err, test.want) {
@@ -90,8 +87,7 @@ func TestSyncDetectsReplacedDirectory(t *testing.T) {
 }
 
 // Extent numbers wrap from 9999999 to 0; the fake host takes 10000001 to mean extent 1.
-// Here the restart point is extent 1 and the current extent is 3, so the extents from
-// 9999995 are older and can be deleted.
+// Here the current extent is 3, so the extents from 9999995 are older and can be deleted.
 func TestRemoveAcrossWraparound(t *testing.T) {
 	fx := newFixture(t, fakemq.Manager{Name: "QM1", First: 9999995, Current: 10000003, Restart: 10000001, Media: 9999998})
 	w := fx.writer()
@@ -100,10 +96,8 @@ func TestRemoveAcrossWraparound(t *testing.T) {
 			t.Errorf("deleting extent %d: %v", number, err)
 		}
 	}
-	for _, number := range []int{1, 2, 3} {
-		if _, state, err := w.Remove(t.Context(), fx.removal(number)); state != sdk.Failed || !fx.exists(number) {
-			t.Errorf("deleting extent %d: got %s, %v; want failed, and the extent kept", number, state, err)
-		}
+	if _, state, err := w.Remove(t.Context(), fx.removal(3)); state != sdk.Failed || !fx.exists(3) {
+		t.Errorf("deleting the current extent: got %s, %v; want failed, and the extent kept", state, err)
 	}
 }
 
@@ -240,18 +234,18 @@ func mqscCommand(name, text string) sdk.Command {
 	return sdk.Command{Language: mq.MQSC, QueueManager: name, Text: text}
 }
 
-// A batch never includes an extent that a restart needs, whatever the caller requests.
-func TestRemoveBatchStopsAtRestartPoint(t *testing.T) {
+// A batch never includes the extent that is being written, whatever the caller requests.
+func TestRemoveBatchStopsAtCurrentExtent(t *testing.T) {
 	fx := newFixture(t, defaultManager(), func(s *local.Settings) { s.Prefix = []string{"env"} })
 	remover := fx.writer().(connect.BatchRemover)
-	removals := []connect.Removal{fx.removal(111), fx.removal(112), fx.removal(110)}
+	removals := []connect.Removal{fx.removal(111), fx.removal(130), fx.removal(110)}
 	if deleted, state, err := remover.RemoveBatch(t.Context(), removals); len(deleted) != 1 || state != sdk.Done {
 		t.Errorf("%d deleted, %s, %v", len(deleted), state, err)
 	}
 	if deleted, state, err := remover.RemoveBatch(t.Context(), removals[1:]); len(deleted) != 0 || state != sdk.Failed {
-		t.Errorf("from the restart point: %d deleted, %s, %v", len(deleted), state, err)
+		t.Errorf("from the current extent: %d deleted, %s, %v", len(deleted), state, err)
 	}
-	if fx.exists(111) || !fx.exists(112) || !fx.exists(110) {
+	if fx.exists(111) || !fx.exists(130) || !fx.exists(110) {
 		t.Error("want only extent 111 to be deleted")
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/secondopinion"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -65,6 +66,7 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 	logs := newGroupLogs(&group, archives.Build)
 	dataSets := map[recovery.SegmentID]*archives.DataSet{}
 	snapshot := platform.Snapshot{Decider: logs.decide, AfterBackups: newGroupLogs(&group, archives.BuildAfterBackups).decideOneRun}
+	snapshot.SecondOpinion = secondopinion.ZOS()
 	snapshot.Info = func(id recovery.SegmentID) platform.SegmentInfo {
 		d := dataSets[id]
 		if d == nil {

@@ -75,11 +75,15 @@ type Permit struct{ removals []Removal }
 // Removals returns the permitted removals, in the order in which they must be made.
 func (p Permit) Removals() []Removal { return p.removals }
 
+// First returns the permit for only the first n removals.
+func (p Permit) First(n int) Permit { return Permit{p.removals[:n]} }
+
 // Removal is a segment that may be removed.
 type Removal struct {
 	recovery.Segment
-	LogCopy  int  // see [platform.SegmentInfo]
-	Migrated bool // likewise
+	Kind     sdk.Kind // of the action that removes it
+	LogCopy  int      // see [platform.SegmentInfo]
+	Migrated bool     // likewise
 }
 
 // LimitError says that a removal must wait for a later run.
@@ -108,7 +112,7 @@ func (e *UnverifiedError) Error() string {
 //
 // The caller checks what is not in a snapshot: that the snapshot is recent and continues the log of
 // the plan in the same directory, that the configuration is unchanged, that the intent is durable,
-// and that the run still has the lease. [Checker.Recheck] has checked the order of the deletes.
+// and that the run still has the lease. It also asks the second opinion. [Checker.Recheck] has checked the order of the deletes.
 func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 	permit := Permit{removals: make([]Removal, 0, len(steps))}
 	removed := progress.Removed.startingFrom(c.approved.present)
@@ -155,7 +159,7 @@ func (c *Checker) checkRemoval(a sdk.Action, removed Tally, progress Progress) (
 	if why := removed.otherLogCopy(info.LogCopy); why != "" {
 		return Removal{}, &LimitError{why}
 	}
-	return Removal{Segment: segment, LogCopy: info.LogCopy, Migrated: info.Migrated}, nil
+	return Removal{Segment: segment, Kind: a.Kind, LogCopy: info.LogCopy, Migrated: info.Migrated}, nil
 }
 
 // NeedsVerification reports whether a removal relies on a copy that was not verified recently.
@@ -171,6 +175,15 @@ func (c *Checker) NeedsVerification(a sdk.Action, progress Progress) bool {
 	}
 	isRefused := slices.ContainsFunc(c.withoutCopies, func(r *rule) bool { return r.allow(a.Kind, a.Segment, a.Fingerprint) != nil })
 	return isRefused && c.snapshot.HasCopy(a.Segment) // without a copy, it is refused anyway
+}
+
+// Explain returns the reason for the verdict of the task's own rule on deleting a segment.
+func (c *Checker) Explain(id recovery.SegmentID) string {
+	decision := c.snapshot.Decide(c.own.Retention())
+	for _, at := range decision.Index().Find(id) {
+		return decision.Managers[at.Inventory].Verdicts[at.Segment].Explanation
+	}
+	return "it is not in the list of segments"
 }
 
 // Recheck repeats the check of the whole plan against the task's own constraint. Its error is a

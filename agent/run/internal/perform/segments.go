@@ -195,7 +195,8 @@ func (s *segments) withPermit(ctx context.Context, checker checkerSource, steps 
 // checkerSource is a method of [observedLog].
 type checkerSource func(context.Context) (*guard.Checker, error)
 
-// permit asks the guard. If that wants a copy verified first, it reads the copy and asks again.
+// permit asks the guard, and then the second opinion. If one of them wants a copy verified first, it
+// reads the copy and asks again.
 func (s *segments) permit(ctx context.Context, source checkerSource, steps []guard.Step) (guard.Permit, error) {
 	for isFirst := true; ; isFirst = false {
 		if ctx.Err() != nil {
@@ -206,6 +207,9 @@ func (s *segments) permit(ctx context.Context, source checkerSource, steps []gua
 			return guard.Permit{}, err
 		}
 		permit, err := checker.Permit(steps, s.progress())
+		if err == nil {
+			permit, err = s.askSecondOpinion(ctx, checker, permit)
+		}
 		unverified, isUnverified := errors.AsType[*guard.UnverifiedError](err)
 		if !isUnverified || !isFirst {
 			return permit, err
