@@ -89,7 +89,7 @@ func queueManagerArg(argv []string) string {
 	}
 	last := argv[len(argv)-1]
 	switch path.Base(argv[0]) {
-	case "strmqm", "endmqm", "dltmqm", "dspmqinf", "runmqsc", "amqsput", "amqsbcg":
+	case "strmqm", "endmqm", "dltmqm", "dspmqinf", "runmqsc", "amqsput", "amqsget", "amqsbcg":
 		if strings.HasPrefix(last, "-") {
 			return ""
 		}

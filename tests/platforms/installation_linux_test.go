@@ -234,7 +234,7 @@ func (h *installedHost) hasFullSelftest() bool { return testrun.Nightly() && h.s
 func (h *installedHost) selftest() {
 	args := append([]string{"selftest", "--yes", "-o", "bundle.zip"}, h.flags...)
 	if h.hasFullSelftest() {
-		h.run(0, `, 0 failed, 3 skipped`, args...)
+		h.run(0, `, 0 failed, 1 skipped`, args...)
 	} else {
 		h.run(1, `ok sample programs.*ok circular/configbackup.*, 3 failed`, args...)
 	}

@@ -119,10 +119,8 @@ func TestSelftestOnThisHost(t *testing.T) {
 	const queue = `q=$data/qmgrs/$qm/queues/SELFTEST; ` // a file instead of a directory
 	h.replace("endmqm", queue+`real/endmqm "$@" && mv $q/q file && rmdir $q && mv file $q`)
 	h.replace("strmqm", queue+`test -f $q && mv $q file && mkdir $q && mv file $q/q; exec real/strmqm "$@"`)
-	h.replace("amqsget", `touch open; echo 'DEFINE QLOCAL(AMQ.1)' | real/runmqsc $qm; while test -f open; do sleep 0.1; done`)
-	h.replace("rcdmqimg", `real/rcdmqimg "$@" || exit; test -f open || exit 0; rm open; exit 135`)
-	h.replace("runmqsc", `sed 's/DEFINE AUTHINFO.*LDAPPWD/ALTER QMGR SSLCRYP/' | real/runmqsc "$@"`)
-	h.expect(h.command("--yes"), 0, `images-temporary: .* exits with 135`, `^56 ok, 0 failed, 1 skipped`)
+	h.replace("rcdmqimg", `real/rcdmqimg "$@" || exit; ! echo 'DISPLAY QLOCAL(AMQ.*)' | real/runmqsc $2 >/dev/null || exit 135`)
+	h.expect(h.command("--yes"), 0, `images-temporary: .* exits with 135`, `^ok +circular/password`, `^56 ok, 0 failed, 1 skipped`)
 	h.expectUnchanged()
 
 	bundle, err := zip.OpenReader(h.dir + "/bundle.zip")
@@ -170,7 +168,7 @@ func TestSelftestInContainer(t *testing.T) {
 // expectRemote runs all scenarios at night, and otherwise only the one with a restore.
 func (h *selftestHost) expectRemote(cmd *exec.Cmd) {
 	if testrun.Nightly() {
-		h.expect(cmd, 0, `^54 ok, 0 failed, 3 skipped`)
+		h.expect(cmd, 0, `^56 ok, 0 failed, 1 skipped`)
 	} else {
 		h.only(fastStartupScenario)
 		h.expect(cmd, 1, `^ok +fast-startup/restart`, `, 3 failed`)

@@ -79,9 +79,6 @@ func testSelftest(t *testing.T, name string, variants ...varianttest.Variant) {
 
 func (s commandSite) selftestInstallation() {
 	s.must(s.control("endmqm -i QM1")) // which makes each command faster
-	if s.has(variant.PasswordMasked) || s.has(variant.PasswordInComment) {
-		s.wrap("runmqsc", `sed 's/DEFINE AUTHINFO.*LDAPPWD/ALTER QMGR SSLCRYP/' | "$real" "$@"`) // the simulator has no AUTHINFO
-	}
 	output, _ := s.mqhk("selftest", "--bin", s.path("bin"), "--yes", "--format", "json", "-o", s.path("bundle.zip"))
 	var printed, bundled struct {
 		Checks   []struct{ Name, Outcome, Detail string }
@@ -109,7 +106,8 @@ func (s commandSite) selftestInstallation() {
 	}
 	var failure, detail string
 	for _, c := range printed.Checks {
-		mustPass := strings.HasSuffix(c.Name, "/recover") || strings.HasSuffix(c.Name, "/large-image")
+		_, step, _ := strings.Cut(c.Name, "/")
+		mustPass := slices.Contains([]string{"recover", "large-image", "images-temporary", "password"}, step)
 		isAboutUser := strings.HasSuffix(c.Detail, "is not a member of mqm") && !strings.Contains(c.Detail, "\n") // who runs this test
 		if c.Outcome == "failed" && !isAboutUser || mustPass && c.Outcome != "ok" {
 			failure, detail = c.Name, c.Detail

@@ -65,14 +65,7 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 			return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 		}
 	}
-	if err := e.lock(ctx); err != nil {
-		return connect.ExecResult{}, err
-	}
-	defer e.unlock()
-	if len(argv) == 1 && argv[0] == "id" {
-		return connect.ExecResult{Stdout: []byte(idOutput())}, nil
-	}
-	result, err := e.run(e.simHost, ctx, argv, input)
+	result, err := sim.RunProgram(ctx, e.runLocked, argv, input)
 	switch {
 	case errors.Is(err, sim.ErrUsage):
 		return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
@@ -80,6 +73,17 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 		err = connect.ErrOutputTooLong
 	}
 	return connect.ExecResult{Stdout: result.Stdout, Stderr: result.Stderr[:min(len(result.Stderr), connect.MaxStderr)], ExitCode: result.ExitCode}, err
+}
+
+func (e executor) runLocked(ctx context.Context, argv []string, input []byte) (sim.CommandResult, error) {
+	if err := e.lock(ctx); err != nil {
+		return sim.CommandResult{}, err
+	}
+	defer e.unlock()
+	if len(argv) == 1 && argv[0] == "id" {
+		return sim.CommandResult{Stdout: []byte(idOutput())}, nil
+	}
+	return e.run(e.simHost, ctx, argv, input)
 }
 
 // idOutput imitates the output of id(1). The user of this process owns the files of a

@@ -19,6 +19,9 @@ import (
 type Result struct {
 	Stdout, Stderr []byte
 	ExitCode       int
+	// TemporaryQueue names the queue that amqsget has created. The caller deletes it when the
+	// program has finished waiting.
+	TemporaryQueue string
 }
 
 // Exit codes of the control commands. Most are unconfirmed.
@@ -46,6 +49,7 @@ const (
 	exitNothingProcessed   = 128
 	exitResourceProblem    = 131
 	exitObjectDamaged      = 132
+	exitTemporaryObject    = 135
 )
 
 // command describes a control command.
@@ -77,6 +81,7 @@ func commands() map[string]command {
 		"dmpmqcfg": {"[-m QMgrName] [-n Name] [-t Type] [-x all|object|authrec] [-o mqsc|1line|setmqaut] [-a] [-z] [-u UserID]", none, exitBadArguments, dmpmqcfg},
 		"runmqsc":  {"[-e] [-u UserID] [QMgrName]", optional, mqscsim.ExitNotRun, runmqsc},
 		"amqsput":  {"QName QMgrName", two, exitSampleUsage, amqsput},
+		"amqsget":  {"QName QMgrName", two, exitSampleUsage, amqsget},
 		"amqsbcg":  {"QName QMgrName", two, exitSampleUsage, amqsbcg},
 	}
 }
@@ -92,6 +97,7 @@ type call struct {
 	operand        string
 	stdin          []byte
 	stdout, stderr bytes.Buffer
+	temporaryQueue string // see [Result]
 }
 
 // failure ends a control command with an exit code and a text for standard error. A command
@@ -160,7 +166,7 @@ func (h *Host) Run(argv []string, stdin []byte) Result {
 		reply.Request = string(c.stdin)
 	}
 	reply = h.variants.Rewrite(reply)
-	return Result{[]byte(reply.Body), []byte(reply.Stderr), reply.ExitCode}
+	return Result{[]byte(reply.Body), []byte(reply.Stderr), reply.ExitCode, c.temporaryQueue}
 }
 
 // parse splits the arguments into flags and operands. A value is the next argument or, for

@@ -236,6 +236,8 @@ func (m *Manager) objectFile(ref engine.Ref) string {
 		return m.dataDir + "/qmanager/QMANAGER"
 	case engine.Queue:
 		return m.dataDir + "/queues/" + mqini.MangledName(ref.Name) + "/q"
+	case mqscsim.AuthInfo:
+		return m.dataDir + "/authinfo/" + mqini.MangledName(ref.Name)
 	}
 	return m.dataDir + "/procdef/" + mqini.MangledName(ref.Name)
 }
@@ -303,6 +305,9 @@ func (m *Manager) start() ([]message, error) {
 	m.state.Started = h.now()
 	m.state.ReplayedFrom = restart.From
 	if err := m.recordStart(); err != nil {
+		return nil, errors.Join(err, m.Crash())
+	}
+	if err := m.deleteTemporaryQueues(); err != nil {
 		return nil, errors.Join(err, m.Crash())
 	}
 

@@ -147,7 +147,7 @@ func (m *Manager) recordDueImages() error {
 func (c *call) selects(typeName string) (func(engine.Ref) bool, error) {
 	kinds, ok := mqscsim.Kinds(strings.ToLower(typeName))
 	if !ok {
-		return nil, usagef("-t %s is invalid or is not simulated; use all, qlocal, process or qmgr", typeName)
+		return nil, usagef("-t %s is invalid or is not simulated; use all, qlocal, process, authinfo or qmgr", typeName)
 	}
 	if c.operand == "" && !slices.Equal(kinds, []engine.Kind{engine.QueueManager}) {
 		return nil, usagef("missing object name")
@@ -224,6 +224,10 @@ func rcdmqimg(c *call) error {
 	defer func() { m.imagesSince = time.Time{} }()
 	result := outcome{call: c}
 	for _, o := range objects {
+		skipCode, skipMessage := exitNotRecoverable, "AMQ7042"
+		if mqscsim.IsTemporary(o) {
+			skipCode, skipMessage = exitTemporaryObject, "AMQ7087"
+		}
 		switch {
 		case o.Damaged:
 			result.report(exitObjectDamaged, "AMQ7084", o.Ref)
@@ -238,9 +242,9 @@ func rcdmqimg(c *call) error {
 			}
 			result.report(0, "AMQ7086", o.Ref)
 		case c.variants.Has(variant.ImagesStopAtSkipped):
-			return c.fail(exitNotRecoverable, objectMessage("AMQ7042", o.Ref))
+			return c.fail(skipCode, objectMessage(skipMessage, o.Ref))
 		case !c.generic() || c.variants.Has(variant.ImagesReportSkipped):
-			result.report(exitNotRecoverable, "AMQ7042", o.Ref)
+			result.report(skipCode, skipMessage, o.Ref)
 		}
 	}
 	isDeferred := c.variants.Has(variant.ImagesAwaitCheckpoint) || c.variants.Has(variant.ImagesNeedFlag) && !c.has("l")
@@ -324,7 +328,7 @@ func dspmqfls(c *call) error {
 
 func (m *Manager) objectsOnDisk() []engine.Ref {
 	refs := []engine.Ref{m.ref()}
-	for _, dir := range []engine.Ref{{Kind: engine.Queue, Name: "queues"}, {Kind: mqscsim.Process, Name: "procdef"}} {
+	for _, dir := range []engine.Ref{{Kind: engine.Queue, Name: "queues"}, {Kind: mqscsim.Process, Name: "procdef"}, {Kind: mqscsim.AuthInfo, Name: "authinfo"}} {
 		names, _ := m.host.disk.List(m.dataDir + "/" + dir.Name) // a missing directory has no objects
 		for _, name := range names {
 			if ref := (engine.Ref{Kind: dir.Kind, Name: strings.NewReplacer("!", ".", "&", "/").Replace(name)}); m.exists(m.objectFile(ref)) {

@@ -77,6 +77,7 @@ var catalog = map[string]struct {
 	"AMQ7084": {'E', "Object {C1}, type {C2} damaged."},                                                         // unverified
 	"AMQ7085": {'E', "Object {C1}, type {C2} not found."},                                                       // unverified
 	"AMQ7086": {'I', "Media image for object {C1}, type {C2} recorded."},                                        // published sources; ID unverified
+	"AMQ7087": {'E', "Object {C1}, type {C2} is a temporary object."},                                           // from memory
 	"AMQ7229": {'I', "{A1} log records accessed on queue manager '{C1}' during the log replay phase."},          // published sources
 	"AMQ7230": {'I', "Log replay for queue manager '{C1}' complete."},                                           // published sources
 	"AMQ7231": {'I', "{A1} log records accessed on queue manager '{C1}' during the recovery phase."},            // published sources

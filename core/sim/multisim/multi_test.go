@@ -253,7 +253,7 @@ func TestDumpShowsResourceManagers(t *testing.T) {
 
 func TestCommandLines(t *testing.T) {
 	f := newFixture(t, LogSettings{})
-	f.run(exitCommandNotFound, "migmqlog -m QM1", "the simulator has amqsbcg, amqsput, crtmqm")
+	f.run(exitCommandNotFound, "migmqlog -m QM1", "the simulator has amqsbcg, amqsget, amqsput, crtmqm")
 	f.run(exitBadParameter, "strmqm -r QM1", "-r is unknown or is not simulated", "Usage: strmqm")
 	f.run(exitBadParameter, "endmqm -i -p QM1", "only one of")
 	f.run(exitBadParameter, "endmqm -i", "a name is missing")
@@ -272,4 +272,23 @@ func TestCommandLines(t *testing.T) {
 	f.run(0, "dltmqm QM.2")
 	f.run(exitNameError, "strmqm", "AMQ7069")
 	f.run(0, "dspmq -m QM1", "Running")
+}
+
+func TestTemporaryQueueHasNoImageAndEndsWithTheQueueManager(t *testing.T) {
+	f := newFixture(t, LogSettings{Type: mqini.Linear})
+	f.run(0, "amqsget SYSTEM.DEFAULT.MODEL.QUEUE QM1")
+	f.script(0, "DISPLAY QLOCAL(AMQ.*)", "QUEUE(AMQ.")
+	f.run(0, "endmqm -i QM1")
+	f.run(0, "strmqm QM1")
+	f.script(10, "DISPLAY QLOCAL(AMQ.*)", "AMQ8147E")
+
+	name := f.host.Run([]string{"amqsget", modelQueue, "QM1"}, nil).TemporaryQueue
+	f.run(exitTemporaryObject, "rcdmqimg -m QM1 -t qlocal "+name, "AMQ7087E")
+}
+
+func TestAmqsgetRemovesMessages(t *testing.T) {
+	f := newFixture(t, LogSettings{})
+	f.host.Run([]string{"amqsput", "Q", "QM1"}, []byte("first\nsecond\n"))
+	f.run(0, "amqsget Q QM1", "message <first>", "message <second>", "no more messages")
+	f.script(0, "DISPLAY QLOCAL(Q) CURDEPTH", "CURDEPTH(0)")
 }

@@ -63,6 +63,55 @@ func amqsput(c *call) error {
 	return m.engine.Force()
 }
 
+// modelQueue is the only model queue. It is not an object, so DISPLAY does not show it.
+const modelQueue = "SYSTEM.DEFAULT.MODEL.QUEUE"
+
+// amqsget removes and prints the messages of a local queue, and does not wait for more. For
+// the model queue, it creates a temporary queue instead.
+func amqsget(c *call) error {
+	const failed = "%s ended with reason code %d"
+	c.printf("Sample AMQSGET0 start")
+	defer c.printf("Sample AMQSGET0 end")
+	if m := c.lookup(c.argv[2]); m != nil && m.Running() && c.argv[1] == modelQueue {
+		name := fmt.Sprintf("AMQ.%016X", m.engine.Status().End.LSN)
+		if err := mqscsim.DefineTemporaryQueue(m.engine, name); err != nil {
+			return err
+		}
+		c.temporaryQueue = name
+		return nil
+	}
+	m, queue, err := c.openQueue(failed)
+	if err != nil {
+		return err
+	}
+	for {
+		message, err := m.engine.Get(nil, queue.Name)
+		switch {
+		case errors.Is(err, engine.ErrNoMessage):
+			c.printf("no more messages")
+		case err != nil:
+			c.printf(failed, "MQGET", reasonResourceProblem) // other reasons are not distinguished
+		default:
+			c.printf("message <%s>", message.Body)
+			continue
+		}
+		return m.engine.Force()
+	}
+}
+
+// deleteTemporaryQueues deletes the queues that were still open when the queue manager ended.
+func (m *Manager) deleteTemporaryQueues() error {
+	for _, o := range m.engine.Objects() {
+		if !mqscsim.IsTemporary(o) {
+			continue
+		}
+		if err := m.engine.Delete(o.Ref, true); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // amqsbcg browses a queue. It omits the message descriptors.
 func amqsbcg(c *call) error {
 	c.printf("\nAMQSBCG0 - starts here\n**********************\n \n MQOPEN - '%s'", c.argv[1])

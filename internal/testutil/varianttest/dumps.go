@@ -13,7 +13,7 @@ const DumpNeedsTerminal variant.Name = "dump-needs-terminal"
 const (
 	authorityDump  = `^dmpmqcfg .*-o setmqaut`
 	passwordPrompt = `\AEnter password:\n(\*+)\n`
-	setPassword    = `(?m)^   (SSLCRYP)\('[^']+'\) \+$`
+	setPassword    = `(?m)^   (SSLCRYP|LDAPPWD)\('[^']+'\) \+$`
 )
 
 var dumpSites = []string{"dumps"}

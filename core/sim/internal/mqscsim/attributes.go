@@ -14,6 +14,7 @@ import (
 const (
 	QueueManager             = engine.QueueManager
 	Process      engine.Kind = "process"
+	AuthInfo     engine.Kind = "authinfo"
 )
 
 // attribute describes an attribute that a command can set. It holds one of choices, a
@@ -38,7 +39,7 @@ type class struct {
 	heading       string   // the attribute that shows an object's name
 	headingCode   int      // its number, such as MQCA_Q_NAME
 	typeFlags     []string // values of -t in control commands; messages use the first
-	defaultObject string   // supplies the attributes that DEFINE omits
+	defaultObject string   // supplies the attributes that DEFINE omits; empty for the initial values
 	countLabel    string   // in the trailer of dmpmqcfg
 
 	displayed, created, changed, deleted string // messages
@@ -86,7 +87,21 @@ var processClass = &class{
 	attributes: []attribute{{name: "APPLICID", length: 256}, {name: "DESCR", length: 64}},
 }
 
-var classes = []*class{managerClass, queueClass, processClass}
+// authInfoClass is simulated for its password. It has no default object.
+var authInfoClass = &class{
+	kind: AuthInfo, keyword: "AUTHINFO", heading: "AUTHINFO", headingCode: 2045, typeFlags: []string{"authinfo"}, countLabel: "AuthInfo",
+	displayed: "AMQ8566I: Display authentication information details.", created: "AMQ8563I: IBM MQ authentication information object created.",
+	changed: "AMQ8567I: IBM MQ authentication information changed.", deleted: "AMQ8564I: IBM MQ authentication information object deleted.",
+	attributes: []attribute{
+		{name: "AUTHTYPE", choices: []string{"CRLLDAP"}},
+		{name: "CONNAME", length: 264},
+		{name: "DESCR", length: 64},
+		{name: "LDAPPWD", length: 32},
+		{name: "LDAPUSER", length: 256},
+	},
+}
+
+var classes = []*class{managerClass, queueClass, processClass, authInfoClass}
 
 func classOf(kind engine.Kind) *class {
 	return classes[slices.IndexFunc(classes, func(c *class) bool { return c.kind == kind })]
@@ -150,6 +165,18 @@ func DefineDefaults(e *engine.Engine, name string) error {
 	}
 	return e.Force()
 }
+
+// DefineTemporaryQueue defines a temporary dynamic queue, which never has a media image.
+func DefineTemporaryQueue(e *engine.Engine, name string) error {
+	attributes := map[string]string{"DEFTYPE": "TEMPDYN", "IMGRCOVQ": "NO"}
+	if err := e.Define(engine.Ref{Kind: engine.Queue, Name: name}, attributes); err != nil {
+		return err
+	}
+	return e.Force()
+}
+
+// IsTemporary reports whether an object is a temporary dynamic queue.
+func IsTemporary(o *engine.Object) bool { return o.Attributes["DEFTYPE"] == "TEMPDYN" }
 
 // Recoverable reports whether IMGRCOVQ and IMGRCOVO enable media recovery for an object.
 // manager is the queue manager object, or nil if that does not exist yet.

@@ -35,10 +35,13 @@ func (o DumpOptions) separator() string {
 func (m *Manager) Dump(opts DumpOptions) (string, error) {
 	kinds, ok := Kinds(cmp.Or(opts.Type, "all"))
 	if !ok {
-		return "", fmt.Errorf("object type %q is not simulated; use all, qmgr, queue or process", opts.Type)
+		return "", fmt.Errorf("object type %q is not simulated; use all, qmgr, queue, process or authinfo", opts.Type)
 	}
 	if !slices.Contains([]string{"", "mqsc", "1line", "setmqaut"}, opts.Format) {
 		return "", fmt.Errorf("output format %q is not simulated; use mqsc, 1line or setmqaut", opts.Format)
+	}
+	if len(authInfoClass.objects(m)) == 0 { // unlike in MQ, there is no default object to count
+		kinds = slices.DeleteFunc(kinds, func(kind engine.Kind) bool { return kind == AuthInfo })
 	}
 	var body, counts []string
 	total := 0

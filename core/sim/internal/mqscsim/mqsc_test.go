@@ -169,7 +169,7 @@ func TestRejectedCommandsChangeNothing(t *testing.T) {
 	const damaged = "AMQ8149S: IBM MQ object damaged. [2016, BAD]"
 	before := fx.Engine.Status().End
 	fx.expect(ExitSomeFailed,
-		"DEFINE CHANNEL(C) CHLTYPE(SDR)", syntax+"DEFINE CHANNEL(C) 'DEFINE CHANNEL' is invalid: the simulator does not support this command. Supported: ALTER PROCESS, ...",
+		"DEFINE CHANNEL(C) CHLTYPE(SDR)", syntax+"DEFINE CHANNEL(C) 'DEFINE CHANNEL' is invalid: the simulator does not support this command. Supported: ALTER AUTHINFO, ...",
 		"DEFINE QLOCAL(Q) TRIGGER", syntax+"DEFINE QLOCAL(Q) TRIGGER 'TRIGGER' is invalid. Supported: LIKE, REPLACE, DEFPSIST, ...",
 		"DEFINE", syntax+"...",
 		"DEFINE QLOCAL(Q", syntax+"DEFINE QLOCAL(Q Error at 1:...",

@@ -112,12 +112,16 @@ func (k *class) define(m *Manager, c *Call) error {
 	if c.Err != nil {
 		return c.Err
 	}
-	base, err := k.find(m, cmp.Or(like, k.defaultObject))
-	if err != nil {
-		return err
+	var inherited map[string]string
+	if name := cmp.Or(like, k.defaultObject); name != "" {
+		base, err := k.find(m, name)
+		if err != nil {
+			return err
+		}
+		inherited = base.Attributes
 	}
-	attributes := k.apply(base.Attributes, changes)
-	err = m.Engine.Define(ref, attributes)
+	attributes := k.apply(inherited, changes)
+	err := m.Engine.Define(ref, attributes)
 	switch {
 	case err == nil:
 		err = m.Engine.Force()

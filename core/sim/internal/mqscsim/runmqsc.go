@@ -73,6 +73,10 @@ var commands = Table[*Manager]{
 	"DEFINE PROCESS":   {Run: processClass.define, Keywords: processClass.keywords("LIKE", "REPLACE")},
 	"ALTER PROCESS":    {Run: processClass.alter, Keywords: processClass.keywords()},
 	"DELETE PROCESS":   {Run: processClass.delete},
+	"DISPLAY AUTHINFO": {Run: authInfoClass.display},
+	"DEFINE AUTHINFO":  {Run: authInfoClass.define, Keywords: authInfoClass.keywords("LIKE", "REPLACE")},
+	"ALTER AUTHINFO":   {Run: authInfoClass.alter, Keywords: authInfoClass.keywords()},
+	"DELETE AUTHINFO":  {Run: authInfoClass.delete},
 	"SET AUTHREC":      {Run: (*Manager).setAuthority, Keywords: []string{"PROFILE", "OBJTYPE", "GROUP", "PRINCIPAL", "AUTHADD", "AUTHRMV"}},
 }
 

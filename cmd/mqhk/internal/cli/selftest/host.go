@@ -21,6 +21,7 @@ const (
 	commandTimeout = 2 * time.Minute
 	// settleTimeout limits the wait for what a queue manager does in the background.
 	settleTimeout = 20 * time.Second
+	pollInterval  = 250 * time.Millisecond
 )
 
 // host is a machine with IBM MQ. It is also the transport of the service, so that its log

@@ -133,8 +133,8 @@ func (t *test) checkUnrecoverableQueue(ctx context.Context) (string, error) {
 	return detail, err
 }
 
-// checkTemporaryQueue records images while amqsget waits for 15 seconds on a temporary
-// dynamic queue.
+// checkTemporaryQueue records images while amqsget waits on a temporary dynamic queue, which it
+// does for up to 15 seconds.
 func (t *test) checkTemporaryQueue(ctx context.Context) (string, error) {
 	ended := make(chan struct{})
 	defer func() { <-ended }()
@@ -142,23 +142,29 @@ func (t *test) checkTemporaryQueue(ctx context.Context) (string, error) {
 		defer close(ended)
 		_, _ = t.runFrom(ctx, t.samples, "", "amqsget", "SYSTEM.DEFAULT.MODEL.QUEUE", t.name) // only the queue matters
 	}()
-	exists := func() bool {
-		_, err := t.display(ctx, "DISPLAY QLOCAL(AMQ.*)")
-		return err == nil
-	}
-	for !exists() {
+	name := t.temporaryQueue(ctx)
+	for name == "" {
 		select {
 		case <-ended:
 			return "", skipf("amqsget did not create a temporary queue")
-		case <-time.After(time.Second):
+		case <-time.After(pollInterval):
+			name = t.temporaryQueue(ctx)
 		}
 	}
 	detail, err := t.recordImages(ctx)
 	hasRestarted := t.report.results.Variants.Has(variant.ImagesAwaitCheckpoint) || t.report.results.Variants.Has(variant.ImagesStopAtSkipped)
-	if err == nil && !hasRestarted && !exists() {
+	if err == nil && !hasRestarted && t.temporaryQueue(ctx) == "" {
 		err = skipf("the temporary queue was closed too early")
 	}
+	// Disabling gets ends the wait of amqsget. If the command fails, amqsget ends by itself.
+	_, _ = t.mqsc(context.WithoutCancel(ctx), "ALTER QLOCAL("+name+") GET(DISABLED)")
 	return detail, err
+}
+
+// temporaryQueue returns the name of the queue that amqsget has open, or "".
+func (t *test) temporaryQueue(ctx context.Context) string {
+	shown, _ := t.display(ctx, "DISPLAY QLOCAL(AMQ.*)") // it fails if there is none
+	return observe.Attribute(shown, "QUEUE")
 }
 
 func (t *test) applyImages(ctx context.Context) (string, error) {

@@ -72,15 +72,15 @@ BACKUP CFSTRUCT only starts a backup; "mqhk sim advance 1m" lets it finish.`,
 				}
 				script = input
 			}
-			return a.runControl(cmd.Context(), argv, script, func(e *sim.Estate) (sim.CommandResult, error) {
+			return a.runControl(cmd.Context(), argv, script, func(ctx context.Context, e *sim.Estate, argv []string, script []byte) (sim.CommandResult, error) {
 				if e.Group(args[0]) != nil {
-					return e.Console(cmd.Context(), args[0], script)
+					return e.Console(ctx, args[0], script)
 				}
 				host, err := e.HostOf(args[0])
 				if err != nil {
 					return sim.CommandResult{}, err
 				}
-				return host.Run(cmd.Context(), argv, script)
+				return host.Run(ctx, argv, script)
 			})
 		},
 	}
@@ -100,7 +100,8 @@ Supported commands:
 
 ` + helpList(multisim.Commands()) + `
 
-Flags for features that are not simulated are rejected.`,
+Flags for features that are not simulated are rejected. amqsget waits only on
+SYSTEM.DEFAULT.MODEL.QUEUE, where it keeps a temporary queue open for 15 seconds.`,
 		Example: `  mqhk sim control -- rcdmqimg -m QM1 -t all '*'
   mqhk sim control -- endmqm -i QM1
   mqhk sim control -- dmpmqlog -m QM1 -b`,
@@ -114,15 +115,15 @@ Flags for features that are not simulated are rejected.`,
 				}
 				script = input
 			}
-			return a.runControl(cmd.Context(), args, script, func(e *sim.Estate) (sim.CommandResult, error) {
-				host, err := e.HostForCommand(args)
+			return a.runControl(cmd.Context(), args, script, func(ctx context.Context, e *sim.Estate, argv []string, script []byte) (sim.CommandResult, error) {
+				host, err := e.HostForCommand(argv)
 				if system != "" {
 					host, err = e.HostByName(system)
 				}
 				if err != nil {
 					return sim.CommandResult{}, err
 				}
-				return host.Run(cmd.Context(), args, script)
+				return host.Run(ctx, argv, script)
 			})
 		},
 	}
@@ -130,21 +131,30 @@ Flags for features that are not simulated are rejected.`,
 	return cmd
 }
 
-// runControl calls run, which executes the control command argv, and forwards its result.
+// controlFunc executes a control command in an open estate.
+type controlFunc func(ctx context.Context, e *sim.Estate, argv []string, stdin []byte) (sim.CommandResult, error)
+
+// runControl executes the control command argv with run, and forwards its result.
 // For a command that only displays data, the estate is opened read-only, so that it does
 // not wait for other users of the estate.
-func (a *app) runControl(ctx context.Context, argv []string, stdin []byte, run func(*sim.Estate) (sim.CommandResult, error)) error {
-	withEstate := a.updateEstate
-	if sim.IsDisplayCommand(argv, stdin) {
-		withEstate = a.viewEstate
-	}
-	return withEstate(ctx, func(e *sim.Estate) error {
-		result, err := run(e)
-		if err != nil {
-			return err
+func (a *app) runControl(ctx context.Context, argv []string, stdin []byte, run controlFunc) error {
+	runInEstate := func(ctx context.Context, argv []string, stdin []byte) (sim.CommandResult, error) {
+		withEstate := a.updateEstate
+		if sim.IsDisplayCommand(argv, stdin) {
+			withEstate = a.viewEstate
 		}
-		return a.forwardResult(result)
-	})
+		var result sim.CommandResult
+		err := withEstate(ctx, func(e *sim.Estate) (err error) {
+			result, err = run(ctx, e, argv, stdin)
+			return err
+		})
+		return result, err
+	}
+	result, err := sim.RunProgram(ctx, runInEstate, argv, stdin)
+	if err != nil {
+		return err
+	}
+	return a.forwardResult(result)
 }
 
 // forwardResult passes on a control command's exit code and its output. The output is not
