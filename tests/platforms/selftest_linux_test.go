@@ -68,7 +68,7 @@ func (h *selftestHost) replace(name, script string) {
 	h.check(write.Run())
 }
 
-const fastStartupScenario, circularScenario = "2", "4"
+const fastStartupScenario, archiveScenario, circularScenario = "2", "3", "4"
 
 // only saves time: the queue managers of the other scenarios cannot be created.
 func (h *selftestHost) only(scenario string) {
@@ -140,6 +140,24 @@ func TestSelftestOnThisHost(t *testing.T) {
 	if private := regexp.MustCompile(`.*(PAYROLL|` + t.Name() + `).*`).FindString(all.String()); private != "" {
 		t.Errorf("the bundle has %q", private)
 	}
+}
+
+// Each script makes the simulator lag behind once, as real MQ may. A file says what is still to come.
+func TestSelftestWaitsForSlowQueueManager(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only(archiveScenario)
+	h.replace("endmqm", `touch ending remains1 remains2; exec real/endmqm "$@"`)
+	h.replace("dspmq", `rm ending 2>/dev/null && { echo 'STATUS(ENDING IMMEDIATELY)'; exit; }; exec real/dspmq "$@"`)
+	h.replace("strmqm", `rm remains1 2>/dev/null && exit 24
+		rm remains2 2>/dev/null && { echo 'AMQ8041S: Processes remain.' >&2; exit 71; }
+		touch starting; exec real/strmqm "$@"`)
+	h.replace("runmqsc", `input=$(cat)
+		rm starting 2>/dev/null && { echo 'AMQ8146E: IBM MQ queue manager not available.'; exit 20; }
+		case $input in *'SET LOG'*) touch marking ;; 'DISPLAY QMSTATUS ALL') rm marking 2>/dev/null && old='s/ARCHLOG([^)]*)/ARCHLOG(S0000000.LOG)/' ;; esac
+		output=$(echo "$input" | real/runmqsc "$@"); status=$?
+		echo "$output" | sed "$old"; exit $status`)
+	h.expect(h.command("--yes"), 1, `^ok +archive/archlog`, `^ok +archive/release`, `^ok +archive/recover`, `^ok +archive/remove`, `, 3 failed`)
+	h.expectUnchanged()
 }
 
 func TestSelftestOverSSH(t *testing.T) {

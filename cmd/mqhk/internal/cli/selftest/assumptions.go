@@ -184,19 +184,25 @@ func (t *test) checkMissingExtent(ctx context.Context) (string, error) {
 	return "the error log has AMQ6767", err
 }
 
+// checkArchLog allows for ARCHLOG to move some time after SET LOG.
 func (t *test) checkArchLog(ctx context.Context) (string, error) {
+	err := eventually(ctx, settleTimeout, func() error { return t.requireNoneToArchive(ctx) })
+	return "ARCHLOG names no completed extent when none waits", err
+}
+
+func (t *test) requireNoneToArchive(ctx context.Context) error {
 	status, err := t.display(ctx, statusQuery)
 	switch value, ok := status.Get("ARCHLOG"); {
 	case err != nil:
-		return "", err
+		return err
 	case !ok:
 		t.report.note(variant.ArchlogOmitted)
 	case value == observe.Attribute(status, "CURRLOG"):
 		t.report.note(variant.ArchlogCurrent)
 	case strings.TrimSpace(value) != "":
-		return "", fmt.Errorf("ARCHLOG is %s, although every extent before %s is marked", value, observe.Attribute(status, "CURRLOG"))
+		return fmt.Errorf("ARCHLOG is %s, although every extent before %s is marked", value, observe.Attribute(status, "CURRLOG"))
 	}
-	return "ARCHLOG names no completed extent when none waits", nil
+	return nil
 }
 
 // checkRelease gives MQ new extents and checkpoints as occasions to reuse the archived ones.
@@ -208,7 +214,7 @@ func (t *test) checkRelease(ctx context.Context) (string, error) {
 	if err := t.fillAndRestart(ctx); err != nil {
 		return "", err
 	}
-	err = eventually(ctx, func() error {
+	err = eventually(ctx, settleTimeout, func() error {
 		files, err := t.extents(ctx)
 		if err == nil && files[0].Name == mq.ExtentName(0) {
 			err = skipf("MQ has not yet reused or deleted %s", files[0].Name)

@@ -21,7 +21,10 @@ const (
 	commandTimeout = 2 * time.Minute
 	// settleTimeout limits the wait for what a queue manager does in the background.
 	settleTimeout = 20 * time.Second
-	pollInterval  = 250 * time.Millisecond
+	// checkpointTime is allowed for a checkpoint on an idle queue manager. It is shorter, because
+	// under some variants no checkpoint comes.
+	checkpointTime = 5 * time.Second
+	pollInterval   = 250 * time.Millisecond
 )
 
 // host is a machine with IBM MQ. It is also the transport of the service, so that its log
@@ -113,10 +116,13 @@ func (h *host) run(ctx context.Context, program string, args ...string) (string,
 
 // Exit codes of MQ's programs.
 const (
+	exitRunning          = 5   // strmqm, dltmqm
 	exitExists           = 8   // crtmqm
 	exitLogNotAvailable  = 23  // strmqm
+	exitProcessesRemain  = 24  // strmqm, dltmqm
 	exitNotRecoverable   = 28  // rcdmqimg
 	exitInvalidArguments = 36  // rcdmqimg
+	exitStopping         = 49  // strmqm, endmqm, dltmqm
 	exitNoMediaImage     = 66  // rcrmqobj
 	exitNameError        = 72  // dspmq
 	exitSampleUsage      = 99  // amqsput
@@ -170,9 +176,10 @@ func (h *host) list(ctx context.Context, dir string) ([]observe.ListedFile, erro
 	return observe.ParseListing(listing)
 }
 
-// eventually repeats try until it succeeds or settleTimeout has passed.
-func eventually(ctx context.Context, try func() error) error {
-	for deadline := time.Now().Add(settleTimeout); ; time.Sleep(time.Second) {
+// eventually repeats try until it succeeds or the timeout has passed, and returns its last result.
+// It tries at least once.
+func eventually(ctx context.Context, timeout time.Duration, try func() error) error {
+	for deadline := time.Now().Add(timeout); ; time.Sleep(pollInterval) {
 		if err := try(); err == nil || ctx.Err() != nil || time.Now().After(deadline) {
 			return err
 		}

@@ -14,18 +14,16 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// checkpointTime is allowed for a checkpoint that rcdmqimg has begun on an idle queue manager.
-const checkpointTime = 2 * time.Second
-
 var errNotMoved = errors.New("images and a checkpoint have not moved MEDIALOG")
 
-// mediaLogReaches reports whether MEDIALOG moves to an extent without further help.
+// mediaLogReaches reports whether MEDIALOG moves to an extent without further help, within
+// checkpointTime of the last images.
 func (t *test) mediaLogReaches(ctx context.Context, extent string) bool {
-	if p, _ := t.points(ctx); p.media < extent && !t.report.results.Variants.Has(variant.ImagesAwaitCheckpoint) {
-		time.Sleep(checkpointTime)
+	timeout := checkpointTime - time.Since(t.imagesRecorded)
+	if t.report.results.Variants.Has(variant.ImagesAwaitCheckpoint) {
+		timeout = 0
 	}
-	p, _ := t.points(ctx) // moveMediaLog reports a failure
-	return p.media >= extent
+	return t.awaitPoints(ctx, timeout, func(p points) bool { return p.media >= extent })
 }
 
 // moveMediaLog checks that record moves MEDIALOG to the current extent. If necessary, a restart
@@ -77,6 +75,7 @@ func (t *test) rcdmqimg(ctx context.Context, flags ...string) (int, error) {
 			t.report.note(variant.ImagesOfAllInvalid)
 		}
 	}
+	t.imagesRecorded = time.Now()
 	code := exitCode(err)
 	if code == exitNotRecoverable || code == exitTemporaryObject {
 		return code, nil
@@ -170,6 +169,7 @@ func (t *test) temporaryQueue(ctx context.Context) string {
 func (t *test) applyImages(ctx context.Context) (string, error) {
 	return t.moveMediaLog(ctx, func(string) error {
 		_, err := t.apply(ctx, "with-images", sdk.KindCommand)
+		t.imagesRecorded = time.Now()
 		return err
 	})
 }
@@ -197,6 +197,13 @@ func (t *test) checkLargeImage(ctx context.Context) (string, error) {
 	} else if exitCode(imageErr) == 0 {
 		return "", imageErr
 	}
+	// The image may have filled the log, so that puts fail until a checkpoint has freed it.
+	_ = eventually(ctx, settleTimeout, func() error {
+		if output, _ := t.runFrom(ctx, t.samples, "x\n", "amqsput", "DEEPQ", t.name); strings.Contains(output, "reason code") {
+			return errNotYet
+		}
+		return nil
+	})
 	detail, err := t.putMessages(ctx)
 	return fmt.Sprintf("for a queue that is larger than the active log, rcdmqimg exits with %d; %s", exitCode(imageErr), detail), err
 }

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/mqsc"
@@ -64,39 +65,90 @@ const (
 	secondaryFiles = 10
 )
 
-// start starts the queue manager unless it is running.
-func (m *manager) start(ctx context.Context) error {
-	_, err := m.run(ctx, "strmqm", m.name)
-	if err != nil { // also if the new processes keep the output of strmqm open
-		if state, _ := m.state(ctx); state == "RUNNING" {
-			return nil
+// runAfterEnd runs strmqm or dltmqm. Both refuse to work while processes of the queue manager
+// remain, which can be for some seconds after dspmq has shown it as ended.
+func (m *manager) runAfterEnd(ctx context.Context, program string) error {
+	var err error
+	_ = eventually(ctx, settleTimeout, func() error {
+		var output string
+		output, err = m.run(ctx, program, m.name)
+		code := exitCode(err)
+		if code == exitRunning || code == exitProcessesRemain || code == exitStopping || strings.Contains(output, "AMQ8041") {
+			return err
 		}
-	}
+		return nil // another attempt would not help
+	})
 	return err
+}
+
+// start starts the queue manager unless it is running, and waits until it accepts commands.
+func (m *manager) start(ctx context.Context) error {
+	if state, _ := m.state(ctx); state == "RUNNING" {
+		return nil
+	}
+	// An error can also mean that the new processes keep the output of strmqm open.
+	if err := m.runAfterEnd(ctx, "strmqm"); err != nil && m.settledState(ctx) != "RUNNING" {
+		return err
+	}
+	// If the wait does not help, the step that needs the queue manager reports what is wrong.
+	_ = eventually(ctx, settleTimeout, func() error {
+		output, _ := m.mqsc(ctx, "DISPLAY QMSTATUS CMDSERV")
+		if notReady.MatchString(output) {
+			return errNotYet
+		}
+		return nil
+	})
+	return nil
+}
+
+var (
+	// notReady matches the reply of a queue manager that is not available, or whose command
+	// server is not running. dmpmqcfg needs the command server.
+	notReady  = lazyregexp.New(`AMQ8146|\((STARTING|STOPPED)\)`)
+	errNotYet = errors.New("the queue manager has not finished yet")
+)
+
+// settledState is like state, but waits while the queue manager is starting or ending. It
+// returns "" if the status is unknown.
+func (m *manager) settledState(ctx context.Context) string {
+	var state string
+	_ = eventually(ctx, commandTimeout, func() error {
+		state, _ = m.state(ctx)
+		if state == "STARTING" || state == "QUIESCING" || strings.HasPrefix(state, "ENDING") {
+			return errNotYet
+		}
+		return nil
+	})
+	return state
 }
 
 // stop ends the queue manager with a flag of endmqm, unless it has ended.
 func (m *manager) stop(ctx context.Context, flag string) error {
 	_, endErr := m.run(ctx, "endmqm", flag, m.name)
-	return eventually(ctx, func() error {
-		state, err := m.state(ctx)
+	return eventually(ctx, settleTimeout, func() error {
+		state := m.settledState(ctx)
 		switch {
 		case strings.HasPrefix(state, "ENDED"):
 			return nil
 		case endErr != nil:
 			return endErr
-		case err != nil:
-			return err
 		}
-		return fmt.Errorf("the status is %s after endmqm", state)
+		return fmt.Errorf("the status is %s after endmqm", cmp.Or(state, "unknown"))
 	})
 }
 
+// restart ends and starts the queue manager, which takes a checkpoint. It waits until the
+// status shows that checkpoint.
 func (m *manager) restart(ctx context.Context, flag string) error {
+	before, _ := m.points(ctx) // without them, there is nothing to wait for
 	if err := m.stop(ctx, flag); err != nil {
 		return err
 	}
-	return m.start(ctx)
+	if err := m.start(ctx); err != nil {
+		return err
+	}
+	m.awaitPoints(ctx, checkpointTime, func(p points) bool { return p.restart >= before.current })
+	return nil
 }
 
 // remove deletes the queue manager. It leaves all files to dltmqm.
@@ -107,22 +159,11 @@ func (m *manager) remove(ctx context.Context) error {
 	if m.stop(ctx, "-i") != nil {
 		_ = m.stop(ctx, "-p") // dltmqm reports a failure
 	}
-	var err error
-	_ = eventually(ctx, func() error {
-		_, err = m.run(ctx, "dltmqm", m.name)
-		if slices.Contains(exitsStillEnding, exitCode(err)) {
-			return err
-		}
-		return nil
-	})
-	if err != nil {
+	if err := m.runAfterEnd(ctx, "dltmqm"); err != nil {
 		return fmt.Errorf(`%w; on its host, run "%s -p %s" and "%s %[3]s"`, err, programPath(m.bin, "endmqm"), m.name, programPath(m.bin, "dltmqm"))
 	}
 	return nil
 }
-
-// exitsStillEnding are the exit codes of dltmqm while processes of the queue manager remain.
-var exitsStillEnding = []int{5, 24, 49}
 
 func (m *manager) mqsc(ctx context.Context, command string) (string, error) {
 	output, err := m.runFrom(ctx, m.bin, command+"\n", "runmqsc", "-e", m.name)
@@ -166,6 +207,21 @@ func (m *manager) points(ctx context.Context) (points, error) {
 	return p, err
 }
 
+// awaitPoints reports whether the points meet a condition within the timeout. It does not wait
+// if they cannot be read; the step that needs them reports that.
+func (m *manager) awaitPoints(ctx context.Context, timeout time.Duration, condition func(points) bool) bool {
+	isMet := false
+	_ = eventually(ctx, timeout, func() error {
+		p, err := m.points(ctx)
+		isMet = err == nil && condition(p)
+		if err == nil && !isMet {
+			return errNotYet
+		}
+		return nil
+	})
+	return isMet
+}
+
 // extents lists the files S*.LOG, oldest first. There is at least one.
 func (m *manager) extents(ctx context.Context) ([]observe.ListedFile, error) {
 	files, err := m.list(ctx, m.logDir)
@@ -186,9 +242,11 @@ func (m *manager) fill(ctx context.Context) error {
 		if err := m.put(ctx); err != nil {
 			return err
 		}
+		before, _ := m.points(ctx) // without them, there is nothing to wait for
 		if _, err := m.mqsc(ctx, "RESET QMGR TYPE(ADVANCELOG)"); err != nil {
 			return err
 		}
+		m.awaitPoints(ctx, settleTimeout, func(p points) bool { return p.current > before.current })
 	}
 	return nil
 }

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/service"
@@ -111,6 +112,8 @@ type test struct {
 	dataDir   string
 	completed map[string]string // the versions of the extents that checkExtentFiles saw
 	oldest    string            // the oldest extent that deleteExtents left
+
+	imagesRecorded time.Time // when the last media images were complete
 }
 
 //go:embed selftest.hcl
