@@ -150,7 +150,7 @@ func (h *installedHost) install(version string) {
 	h.check(os.MkdirAll(root+"/samp/bin", 0o700))
 	only := circularScenario
 	if h.hasFullSelftest() {
-		only = "1-4"
+		only = "1-5"
 	}
 	head := fmt.Sprintf("installation='%s' version=%s only='*[%s]'\n", root, version, only)
 	h.replace("../../opt/mqm"+version+"/command", head+h.read("testdata/installation.sh"))

@@ -68,7 +68,7 @@ func (h *selftestHost) replace(name, script string) {
 	h.check(write.Run())
 }
 
-const fastStartupScenario, archiveScenario, circularScenario = "2", "3", "4"
+const fastStartupScenario, archiveScenario, circularScenario, crashScenario = "2", "3", "4", "5"
 
 // only saves time: the queue managers of the other scenarios cannot be created.
 func (h *selftestHost) only(scenario string) {
@@ -117,7 +117,7 @@ func (h *selftestHost) expectUnchanged() {
 func TestSelftestOnThisHost(t *testing.T) {
 	h := newSelftestHost(t)
 	const queue = `q=$data/qmgrs/$qm/queues/SELFTEST; ` // a file instead of a directory
-	h.replace("endmqm", queue+`real/endmqm "$@" && mv $q/q file && rmdir $q && mv file $q`)
+	h.replace("endmqm", queue+`real/endmqm "$@" || exit; test -d $q || exit 0; mv $q/q file && rmdir $q && mv file $q`)
 	h.replace("strmqm", queue+`test -f $q && mv $q file && mkdir $q && mv file $q/q; exec real/strmqm "$@"`)
 	h.replace("rcdmqimg", `real/rcdmqimg "$@" || exit; ! echo 'DISPLAY QLOCAL(AMQ.*)' | real/runmqsc $2 >/dev/null || exit 135`)
 	h.expect(h.command("--yes"), 0, `images-temporary: .* exits with 135`, `^ok +circular/password`, `^56 ok, 0 failed, 1 skipped`)
@@ -157,6 +157,70 @@ func TestSelftestWaitsForSlowQueueManager(t *testing.T) {
 		output=$(echo "$input" | real/runmqsc "$@"); status=$?
 		echo "$output" | sed "$old"; exit $status`)
 	h.expect(h.command("--yes"), 1, `^ok +archive/archlog`, `^ok +archive/release`, `^ok +archive/recover`, `^ok +archive/remove`, `, 3 failed`)
+	h.expectUnchanged()
+}
+
+// inCopy is a condition of the shell. It holds while the queue manager's files are a copy.
+// withoutOldExtents holds if that copy lacks the extents that mqhk has deleted.
+const (
+	inCopy            = `test -d $data/selftest-$qm/original`
+	withoutOldExtents = inCopy + ` && ! test -f $data/selftest-$qm/live/log/$qm/active/S0000000.LOG`
+)
+
+// Only a start that lacks a deleted extent may fail the check. The other scenarios fail, because
+// their queue managers cannot be created.
+func TestSelftestSkipsRestartRule(t *testing.T) {
+	const damageSnapshot = `test "$1" = -p && echo damaged >$data/selftest-$qm/snapshot/`
+	for name, c := range map[string]struct{ command, script, reason string }{
+		"no copy":          {"cp", `echo 'No space left on device' >&2; exit 1`, `cannot take a copy.*No space left`},
+		"crtmqm elsewhere": {"crtmqm", `case $qm in *5) exec real/crtmqm -ll -lf 64 $qm;; esac; exit 71`, `outside the test's directory`},
+		"damaged log":      {"endmqm", damageSnapshot + `log/$qm/amqhlctl.lfh; exec real/endmqm "$@"`, `unusable.*AMQ7017`},
+		"damaged object":   {"endmqm", damageSnapshot + `data/$qm/qmanager/QMANAGER; exec real/endmqm "$@"`, `unusable.*AMQ7472`},
+		"unreadable":       {"endmqm", damageSnapshot + `data/$qm/qm.ini; exec real/endmqm "$@"`, `unusable.*AMQ7018`},
+		"other failure":    {"strmqm", withoutOldExtents + ` && exit 71; exec real/strmqm "$@"`, `not for lack of an extent`},
+		"late checkpoint": {"cp", `case $qm in */snapshot) real/rcdmqimg -m $(ls $2/data) -t qmgr;; esac; exec /bin/cp "$@"`,
+			`MQ took another checkpoint`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			h := newSelftestHost(t)
+			h.only(crashScenario)
+			h.replace(c.command, c.script)
+			h.expect(h.command("--yes"), 1, `^skipped crash/restart: .*`+c.reason, `^ok +crash/remove`, `, 4 failed, .*\nThe anonymised results`,
+				`^The restart rule was not tested.*\n.*\n.*\n\z`)
+			h.expectUnchanged()
+		})
+	}
+}
+
+func TestSelftestCopiesNoOtherQueueManager(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only(crashScenario)
+	h.replace("strmqm", `cd $data/selftest-$qm/live/data/$qm && { test -p pipe || { mkfifo pipe; ln -s $data/qmgrs/PAYROLL link; }; }
+		test -L link && exec $OLDPWD/real/strmqm "$@"`)
+	h.expect(h.command("--yes"), 1, `^ok +crash/restart`, `^ok +crash/remove`)
+	h.expectUnchanged()
+}
+
+func TestSelftestKeepsAnotherDirectoryOfItsName(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only(crashScenario)
+	h.replace("mkdir", `case $qm in *_5) ln -s $data/qmgrs/PAYROLL $qm;; esac; exec /bin/mkdir "$@"`)
+	h.expect(h.command("--yes"), 1, `^skipped crash/restart: .*mkdir`)
+	links, _ := filepath.Glob(h.data + "/selftest-*")
+	if len(links) != 1 {
+		t.Fatalf("got the links %v, want one", links)
+	}
+	h.check(os.Remove(links[0]))
+	h.expectUnchanged()
+}
+
+// The signal arrives when the queue manager has no files.
+func TestSelftestCleansUpAfterSignalDuringCopy(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only(crashScenario)
+	h.replace("mv", `kill -INT $PPID; sleep 0.1; exec /bin/mv "$@"`)
+	h.replace("dltmqm", `test -d $data/selftest-$qm/live && ! `+inCopy+` && exec real/dltmqm "$@"`)
+	h.expect(h.command("--yes"), harness.ExitInterrupted, `^ok +crash/remove`, `^The restart rule was not tested`)
 	h.expectUnchanged()
 }
 
@@ -225,7 +289,7 @@ func TestSelftestKeepsAnotherQueueManagerOfItsName(t *testing.T) {
 	h := newSelftestHost(t)
 	h.replace("crtmqm", `real/crtmqm -lf 64 $qm >/dev/null; exec real/crtmqm "$@"`)
 	h.expect(h.command("--yes"), 1, `conservative/create: .*exit code 8`)
-	if kept, _ := filepath.Glob(h.data + "/qmgrs/MQHK_*"); len(kept) != 4 {
+	if kept, _ := filepath.Glob(h.data + "/qmgrs/MQHK_*"); len(kept) != 5 {
 		t.Errorf("only %v are left", kept)
 	}
 }

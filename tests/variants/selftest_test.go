@@ -30,7 +30,7 @@ var unnamedVariants = variant.Set{
 var harmfulVariants = map[variant.Name]string{
 	variant.ExtentChanges:   "conservative/extents-unchanged",
 	variant.MedialogTooLate: "conservative/recover",
-	variant.ReclogTooLate:   "fast-startup/preemptive-restart",
+	variant.ReclogTooLate:   "crash/restart",
 }
 
 // The script selftest_simulator has the run without variants, and those with wrong recovery points.
@@ -55,6 +55,15 @@ func TestSelftestUnderAllVariants(t *testing.T) {
 	for i, group := range groups {
 		testSelftest(t, fmt.Sprint(i+1), group...)
 	}
+}
+
+// After a clean end, a restart reads no old extent, and cannot show that one is missing.
+func TestSelftestSeesLateReclogDespiteCleanEnd(t *testing.T) {
+	t.Parallel()
+	both := slices.DeleteFunc(slices.Clone(varianttest.Table[mq.Multiplatforms]), func(v varianttest.Variant) bool {
+		return v.Name != variant.ReclogTooLate && v.Name != variant.PreemptiveEndIsClean
+	})
+	testSelftest(t, "both", both...)
 }
 
 func TestSelftestUnderEachVariant(t *testing.T) {
@@ -107,7 +116,7 @@ func (s commandSite) selftestInstallation() {
 	var failure, detail string
 	for _, c := range printed.Checks {
 		_, step, _ := strings.Cut(c.Name, "/")
-		mustPass := slices.Contains([]string{"recover", "large-image", "images-temporary", "password"}, step)
+		mustPass := slices.Contains([]string{"recover", "restart", "large-image", "images-temporary", "password"}, step)
 		isAboutUser := strings.HasSuffix(c.Detail, "is not a member of mqm") && !strings.Contains(c.Detail, "\n") // who runs this test
 		if c.Outcome == "failed" && !isAboutUser || mustPass && c.Outcome != "ok" {
 			failure, detail = c.Name, c.Detail
@@ -117,7 +126,9 @@ func (s commandSite) selftestInstallation() {
 	if failure != wantFailure {
 		s.t.Errorf("the first failure is %q, want %q: %s", failure, wantFailure, detail)
 	}
-	if left, _ := filepath.Glob(s.path(commandSiteData + "/*/MQHK_*")); len(left) > 0 {
-		s.t.Errorf("%s: %s are left", notDone, left)
+	for _, pattern := range []string{"/*/MQHK_*", "/selftest-*"} {
+		if left, _ := filepath.Glob(s.path(commandSiteData + pattern)); len(left) > 0 {
+			s.t.Errorf("%s: %s are left", notDone, left)
+		}
 	}
 }

@@ -114,6 +114,9 @@ func endmqm(c *call) error {
 	if !m.Running() {
 		return c.fail(exitNotAvailable, msg("AMQ8146"))
 	}
+	if mode == "p" && c.variants.Has(variant.PreemptiveEndIsClean) {
+		mode = "i"
+	}
 	switch mode {
 	case "", "c":
 		c.printf("Quiesce request accepted. The queue manager will stop when all outstanding work is complete.")

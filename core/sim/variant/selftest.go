@@ -13,4 +13,6 @@ const (
 	RecoveryAtStart Name = "recovery-at-start"
 	ReclogTooLate   Name = "reclog-too-late"
 	MedialogTooLate Name = "medialog-too-late"
+
+	PreemptiveEndIsClean Name = "preemptive-end-is-clean"
 )

@@ -25,6 +25,10 @@ var selftestOnly = []Variant{
 		Doc: "`strmqm` recovers a damaged queue, and fails if an extent for that is missing.",
 	},
 	{
+		Name: variant.PreemptiveEndIsClean, Sites: selftestSites,
+		Doc: "`endmqm -p` ends the queue manager as `endmqm -i` does, with a last checkpoint.",
+	},
+	{
 		Name: variant.ReclogTooLate, Sites: selftestSites, OnlySelftestDetects: true,
 		Doc: "Contrary to IBM's manual, a restart needs the extent before RECLOG.",
 	},

@@ -159,22 +159,6 @@ func (t *test) lastLogged(ctx context.Context, id string) (last errlog.Record, e
 	return last, err
 }
 
-// checkReplay tells whether the last start really needed the oldest extent that was kept.
-func (t *test) checkReplay(ctx context.Context) (string, error) {
-	message, err := t.lastLogged(ctx, "AMQ7374")
-	if err != nil {
-		return "", skipf("the start of the replay is unknown: %v", err)
-	}
-	extent, err := message.Extent()
-	if err != nil {
-		return "", skipf("the start of the replay is unknown: %v", err)
-	}
-	if extent != t.oldest {
-		return "", skipf("MQ took another checkpoint, and replayed from %s instead of %s", extent, t.oldest)
-	}
-	return "the restart began in " + extent + ", the oldest extent that was kept", nil
-}
-
 func (t *test) checkMissingExtent(ctx context.Context) (string, error) {
 	log, err := t.errorLog(ctx)
 	if err == nil && !bytes.Contains(log, []byte("AMQ6767")) {

@@ -118,7 +118,7 @@ func (t *test) separatePoints(ctx context.Context) (string, error) {
 // steps need a running queue manager.
 func (t *test) fillAndRestart(ctx context.Context) error {
 	fillErr := t.fill(ctx)
-	restartErr := t.restart(ctx, "-i")
+	restartErr := t.restart(ctx)
 	if fillErr != nil {
 		return fillErr
 	}
@@ -242,18 +242,7 @@ func (t *test) backUpConfiguration(ctx context.Context) (string, error) {
 }
 
 func (t *test) restartAndCompare(ctx context.Context) (string, error) {
-	if err := t.restart(ctx, "-i"); err != nil {
-		return "", err
-	}
-	return t.compare(ctx)
-}
-
-// preemptAndCompare comes as close to a crash as is possible without killing processes.
-func (t *test) preemptAndCompare(ctx context.Context) (string, error) {
-	if err := t.restart(ctx, "-p"); err != nil {
-		if exitCode(err) == exitLogNotAvailable {
-			t.report.note(variant.ReclogTooLate)
-		}
+	if err := t.restart(ctx); err != nil {
 		return "", err
 	}
 	return t.compare(ctx)

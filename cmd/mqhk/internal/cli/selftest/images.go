@@ -46,7 +46,7 @@ func (t *test) moveMediaLog(ctx context.Context, record func(current string) err
 	when := ""
 	if !t.mediaLogReaches(ctx, before.current) {
 		when = " at the next checkpoint"
-		if err := t.restart(ctx, "-i"); err != nil {
+		if err := t.restart(ctx); err != nil {
 			return "", err
 		}
 	}

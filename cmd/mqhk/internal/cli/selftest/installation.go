@@ -6,11 +6,13 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
+	"io"
 	"net/url"
 	"os"
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"slices"
 	"strings"
 	"syscall"
 	"time"
@@ -19,6 +21,7 @@ import (
 	"golang.org/x/term"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/connect/local"
 	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
@@ -43,7 +46,9 @@ const announcement = `The self-test takes a few minutes. With IBM MQ %s %s, it w
   - put messages, and archive, delete and restore their log extents
   - delete a queue's file, recover the queue, restart and compare the messages
   - record the image of a queue that is larger than the active log
-  - delete these queue managers, also after Ctrl-C
+  - start the last queue manager from a copy of its files, as after a crash;
+    it and its copies are in a new directory in %[5]s
+  - delete these queue managers and that directory, also after Ctrl-C
 
 It changes no other queue manager. MQ may report the deliberate damage and a
 full log in its error logs and in FDC files, which are left in place.
@@ -76,7 +81,7 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *reporter, o op
 	}
 	prefix := "MQHK_" + rand.Text()[:8] + "_"
 	if !o.simulator {
-		fmt.Fprintf(r.app.Stderr, announcement, h.version, where, prefix, len(scenarios))
+		fmt.Fprintf(r.app.Stderr, announcement, h.version, where, prefix, len(scenarios), h.dataRoot)
 		if h.samplesErr != nil {
 			fmt.Fprintf(r.app.Stderr, "No recovery will be tested: %v.\n\n", h.samplesErr)
 		}
@@ -99,6 +104,7 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *reporter, o op
 		r.pass("dspmqver", "version "+h.version)
 	}
 	r.check("sample programs", h.samplesErr) // without a recovery, the test must not pass
+	r.isRestartRuleUntested = true
 	for i, s := range scenarios {
 		t := &test{manager: manager{host: h, name: fmt.Sprint(prefix, i+1)}, scenario: s, report: r}
 		if err := t.configure(dir); err != nil {
@@ -155,7 +161,26 @@ func simulatedHost(ctx context.Context, dir, misreport string) (connect.HostTran
 	}
 	spec := multisim.Spec{Name: "QM1", Log: multisim.LogSettings{FilePages: 64}}
 	err = estate.Add(ctx, sim.Multi{Spec: spec})
-	return simconn.NewEstates().Transport(dir, spec.Name), errors.Join(err, estate.Close(ctx))
+	return simulatedTransport{simconn.NewEstates().Transport(dir, spec.Name)}, errors.Join(err, estate.Close(ctx))
+}
+
+// simulatedTransport adds the [fileTools] of this machine to a simulated host, which has only
+// MQ's commands. The files of that host are files of this machine.
+type simulatedTransport struct{ connect.HostTransport }
+
+func (t simulatedTransport) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, error) {
+	session, err := t.HostTransport.OpenHost(ctx, mode)
+	session.Exec = simulatedExecutor{session.Exec}
+	return session, err
+}
+
+type simulatedExecutor struct{ connect.Executor }
+
+func (e simulatedExecutor) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.ExecResult, error) {
+	if slices.Contains(fileTools, argv[0]) {
+		return local.New(local.Settings{}).Run(ctx, argv, stdin)
+	}
+	return e.Executor.Run(ctx, argv, stdin)
 }
 
 // containerPrefix returns the command that runs a program in a container.

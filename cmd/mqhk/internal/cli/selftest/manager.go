@@ -28,6 +28,8 @@ type manager struct {
 	isOwn    bool     // this run may have created it, and it did not exist before
 	logDir   string   // has the extents
 	messages []string // what the queue must hold
+
+	workspace *workspace // has all its files; nil if they are in MQ's default directories
 }
 
 var statusPattern = lazyregexp.New(`\bSTATUS\(([^)]+)\)`)
@@ -54,7 +56,11 @@ func (m *manager) create(ctx context.Context, logFlag string) error {
 	if state, _ := m.state(ctx); state != "" {
 		return fmt.Errorf("%s exists already; run the test again", m.name)
 	}
-	_, err := m.run(ctx, "crtmqm", logFlag, "-lf", fmt.Sprint(extentPages), "-lp", fmt.Sprint(primaryFiles), "-ls", fmt.Sprint(secondaryFiles), m.name)
+	flags := []string{logFlag, "-lf", fmt.Sprint(extentPages), "-lp", fmt.Sprint(primaryFiles), "-ls", fmt.Sprint(secondaryFiles)}
+	if m.workspace != nil {
+		flags = append(flags, "-md", m.workspace.dataParent(), "-ld", m.workspace.logParent())
+	}
+	_, err := m.run(ctx, "crtmqm", append(flags, m.name)...)
 	m.isOwn = exitCode(err) != exitExists && !errors.Is(err, connect.ErrNotSent)
 	return err
 }
@@ -139,9 +145,9 @@ func (m *manager) stop(ctx context.Context, flag string) error {
 
 // restart ends and starts the queue manager, which takes a checkpoint. It waits until the
 // status shows that checkpoint.
-func (m *manager) restart(ctx context.Context, flag string) error {
+func (m *manager) restart(ctx context.Context) error {
 	before, _ := m.points(ctx) // without them, there is nothing to wait for
-	if err := m.stop(ctx, flag); err != nil {
+	if err := m.stop(ctx, "-i"); err != nil {
 		return err
 	}
 	if err := m.start(ctx); err != nil {

@@ -43,7 +43,16 @@ type reporter struct {
 	bundle
 	app     *cliutil.App
 	results results
+	// isRestartRuleUntested is set from the start of a test of an installation until the check
+	// crash/restart has passed or failed.
+	isRestartRuleUntested bool
 }
+
+const restartRuleUntested = `
+The restart rule was not tested, because the check crash/restart reached no result.
+mqhk relies on this rule: a restart after a crash needs no extent before RECLOG.
+This test has not shown that the rule holds for your installation.
+`
 
 // newReporter returns a report whose bundle is written to output. It fails now, rather than
 // after the test, if that file cannot be created.
@@ -120,6 +129,9 @@ func (r *reporter) finish() error {
 		r.results.Bundle = ""
 	} else {
 		summary += fmt.Sprintf("The anonymised results are in %s. Read them, then attach the file to an issue.\n", r.results.Bundle)
+	}
+	if r.isRestartRuleUntested {
+		summary += restartRuleUntested
 	}
 	if err := r.app.PrintResult(r.results, func() string { return summary }); err != nil {
 		return err

@@ -63,8 +63,6 @@ var scenarios = []scenario{
 		{"dry-run", (*test).dryRun, optional},
 		{"delete", (*test).deleteExtents, required},
 		{"verify", (*test).verifyCopies, optional},
-		{"preemptive-restart", (*test).preemptAndCompare, required},
-		{"replay", (*test).checkReplay, optional},
 		{"damage", (*test).damage, required},
 		{"restore-needed", (*test).checkRestoreNeeded, required},
 		{"missing-extent", (*test).checkMissingExtent, optional},
@@ -92,6 +90,9 @@ var scenarios = []scenario{
 		{"diagnostics", (*test).planDiagnostics, optional},
 		{"configbackup", (*test).backUpConfiguration, optional},
 		{"password", (*test).checkPassword, optional},
+	}},
+	{"crash", "-ll", "keep-restart", []step{
+		{"restart", (*test).checkRestartRule, optional},
 	}},
 }
 
@@ -169,20 +170,41 @@ func (t *test) runSteps(ctx context.Context) {
 }
 
 func (t *test) cleanUp(ctx context.Context) {
-	if !t.isOwn {
+	if !t.isOwn && t.workspace == nil {
 		return
 	}
 	name := t.scenario.name + "/remove"
 	t.logf("=== %s\n", name)
-	if log, err := t.errorLog(ctx); err == nil {
-		t.report.addText(t.scenario.name+"-AMQERR01.LOG", string(log))
-	}
-	err := t.remove(ctx)
-	if err == nil && t.logDir != "" {
-		err = t.removeLogDir(ctx, mqini.LogDir(t.logDir))
-	}
+	err := t.removeAll(ctx)
 	if !t.report.check(name, err) { // standard output may be closed
 		t.report.app.ReportError(fmt.Errorf("removing queue manager %s: %w", t.name, err))
+	}
+}
+
+// removeAll removes the queue manager if it is the test's own, and then its directories.
+func (t *test) removeAll(ctx context.Context) error {
+	if !t.isOwn {
+		return t.workspace.removeIfUnused(ctx)
+	}
+	t.addErrorLog(ctx, t.scenario.name)
+	err := t.remove(ctx)
+	switch {
+	case err != nil && t.workspace != nil:
+		return fmt.Errorf("%w; then remove the directory %s", err, t.workspace.dir)
+	case err != nil:
+		return err
+	case t.workspace != nil:
+		return t.workspace.remove(ctx)
+	case t.logDir != "":
+		return t.removeLogDir(ctx, mqini.LogDir(t.logDir))
+	}
+	return nil
+}
+
+// addErrorLog adds the queue manager's error log to the bundle, if it can be read.
+func (t *test) addErrorLog(ctx context.Context, prefix string) {
+	if log, err := t.errorLog(ctx); err == nil {
+		t.report.addText(prefix+"-AMQERR01.LOG", string(log))
 	}
 }
 

@@ -1,0 +1,213 @@
+package selftest
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"strings"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/sim/variant"
+)
+
+// The entries of the workspace, besides [liveDir].
+const (
+	snapshotDir = "snapshot" // a copy of liveDir, taken while the queue manager ran
+	extentsDir  = "extents"  // a copy of the extents, taken before mqhk deleted some
+	nextDir     = "next"     // a copy of snapshotDir that is about to become liveDir
+	originalDir = "original" // the queue manager's own files, while a copy is liveDir
+)
+
+// checkRestartRule tests that a restart after a crash needs no extent before RECLOG.
+//
+// endmqm cannot imitate a crash. Even with -p, it normally takes a last checkpoint, after which
+// a restart reads no old extent. So the queue manager is started from a snapshot instead.
+//
+// A snapshot of a running queue manager can be inconsistent, and MQ then reports the same
+// AMQ7017 as for a missing extent. To tell the two apart, the snapshot is started twice: first
+// with the extents that mqhk has deleted, and then without them. If the first start fails, the
+// snapshot is unusable and the check is skipped. If only the second fails, the deleted extents
+// are the cause.
+func (t *test) checkRestartRule(ctx context.Context) (string, error) {
+	running, err := t.takeSnapshot(ctx)
+	if err != nil {
+		return "", skipf("cannot take a copy of a running queue manager: %v", err)
+	}
+	if err := t.withSnapshot(ctx, t.startWithAllExtents); err != nil {
+		return "", skipf("the copy of the running queue manager is unusable, even with all its extents: %v", err)
+	}
+
+	var detail string
+	var verdict error
+	wasUsed := false
+	err = t.withSnapshot(ctx, func(ctx context.Context) error {
+		detail, verdict = t.startWithKeptExtents(ctx, running)
+		wasUsed = true
+		return nil
+	})
+	if !wasUsed { // a later error does not change the verdict, and cleanUp reports what is left
+		return "", skipf("cannot use the copy of the running queue manager: %v", err)
+	}
+	if ctx.Err() == nil && !errors.As(verdict, new(skipError)) {
+		t.report.isRestartRuleUntested = false
+	}
+	return detail, verdict
+}
+
+// takeSnapshot creates the queue manager, lets mqhk delete the extents before RECLOG, copies the
+// files, and ends the queue manager. It returns the points at the time of the snapshot.
+//
+// The snapshot follows the deletion. An earlier one could rightly need an extent that a later
+// checkpoint has released.
+func (t *test) takeSnapshot(ctx context.Context) (points, error) {
+	if err := t.setUpInWorkspace(ctx); err != nil {
+		return points{}, err
+	}
+	if _, err := t.separatePoints(ctx); err != nil && !errors.As(err, new(skipError)) {
+		return points{}, err
+	}
+	if _, err := t.runPolicy(ctx, t.scenario.policy, false); err != nil { // the first run must be a dry run
+		return points{}, err
+	}
+	if err := t.workspace.copy(ctx, t.logDir, t.workspace.path(extentsDir)); err != nil {
+		return points{}, err
+	}
+	if _, err := t.deleteExtents(ctx); err != nil {
+		return points{}, err
+	}
+	if err := t.workspace.copy(ctx, t.workspace.path(liveDir), t.workspace.path(snapshotDir)); err != nil {
+		return points{}, err
+	}
+	running, err := t.points(ctx)
+	if err != nil {
+		return points{}, err
+	}
+	if err := t.stop(ctx, "-p"); err != nil {
+		return points{}, err
+	}
+	// AMQ7467 names RECLOG after each checkpoint.
+	if running.restart < running.current && t.lastLoggedExtent(ctx, "AMQ7467") >= running.current {
+		t.report.note(variant.PreemptiveEndIsClean)
+	}
+	return running, nil
+}
+
+// setUpInWorkspace is like setUp, and makes sure that all files of the queue manager are in
+// a new workspace.
+func (t *test) setUpInWorkspace(ctx context.Context) error {
+	if t.isWindows {
+		return errors.New("on Windows, MQ locks the files that it has open")
+	}
+	if t.samplesErr != nil {
+		return t.samplesErr
+	}
+	w, err := createWorkspace(ctx, t.host, t.name)
+	if err != nil {
+		return err
+	}
+	t.workspace = w
+	if err := w.run(ctx, "mkdir", append([]string{"-m", workspaceMode}, w.parents()...)...); err != nil {
+		return err
+	}
+	if _, err := t.setUp(ctx); err != nil {
+		return err
+	}
+	if err := w.requireLive(ctx, t.dataDir); err != nil {
+		return err
+	}
+	return w.requireLive(ctx, t.logDir)
+}
+
+// withSnapshot replaces the files of the ended queue manager with a new copy of the snapshot,
+// and calls use. Then it ends the queue manager and puts the original files back, because dltmqm
+// may refuse an unusable copy. After an error, it must not be called again.
+func (t *test) withSnapshot(ctx context.Context, use func(context.Context) error) error {
+	w := t.workspace
+	if err := w.copy(ctx, w.path(snapshotDir), w.path(nextDir)); err != nil {
+		return err
+	}
+	// Ctrl-C must not leave the queue manager without its files.
+	uninterrupted := context.WithoutCancel(ctx)
+	if err := w.replaceLive(uninterrupted, nextDir, originalDir); err != nil {
+		return err
+	}
+	useErr := use(ctx)
+	if state, _ := t.state(uninterrupted); state != "STATUS NOT AVAILABLE" { // as for a copy that MQ cannot read
+		if err := t.stop(uninterrupted, "-i"); err != nil {
+			return errors.Join(useErr, err)
+		}
+	}
+	if err := w.replaceLive(uninterrupted, originalDir, nextDir); err != nil {
+		return errors.Join(useErr, err)
+	}
+	return errors.Join(useErr, w.run(uninterrupted, "rm", "-rf", w.path(nextDir)))
+}
+
+// startWithAllExtents adds the deleted extents to the snapshot, and checks that it is usable.
+func (t *test) startWithAllExtents(ctx context.Context) error {
+	if err := t.workspace.requireLive(ctx, t.logDir); err != nil {
+		return err
+	}
+	for number := 0; mq.ExtentName(number) < t.oldest; number++ {
+		saved := mq.JoinPath(t.workspace.path(extentsDir), mq.ExtentName(number))
+		if err := t.workspace.copy(ctx, saved, t.logDir); err != nil {
+			return err
+		}
+	}
+	defer t.addErrorLog(ctx, "crash-all-extents")
+	if err := t.start(ctx); err != nil {
+		return err
+	}
+	if _, err := t.compare(ctx); err != nil {
+		return err
+	}
+	// MQ repairs some damaged objects while it starts. That is a media recovery, which rightly
+	// needs extents before RECLOG, so the second start would fail.
+	if _, err := t.lastLogged(ctx, "AMQ7472"); err == nil {
+		return errors.New("MQ reports a damaged object (AMQ7472)")
+	}
+	return nil
+}
+
+// startWithKeptExtents starts the snapshot as it was taken. running has its points.
+func (t *test) startWithKeptExtents(ctx context.Context, running points) (string, error) {
+	defer t.addErrorLog(ctx, "crash-kept-extents")
+	if err := t.start(ctx); err != nil {
+		if !isLogMissing(err) || ctx.Err() != nil {
+			return "", skipf("the copy of the running queue manager did not start, but not for lack of an extent: %v", err)
+		}
+		t.report.note(variant.ReclogTooLate)
+		return "", fmt.Errorf("%w; MQ reports RECLOG %s, but a restart needs an extent before %s; do not let mqhk delete log on this installation",
+			err, running.restart, t.oldest)
+	}
+	detail, err := t.compare(ctx)
+	if exitCode(err) != 0 {
+		return "", skipf("the copy of the running queue manager started, but its messages cannot be read: %v", err)
+	}
+	if err != nil {
+		return "", err
+	}
+	// A start proves nothing if it did not need the oldest extent. AMQ7374 names the first extent
+	// that MQ has read, but older releases may lack this message.
+	first := max(running.restart, t.lastLoggedExtent(ctx, "AMQ7374"))
+	if first > t.oldest || first >= running.current {
+		return "", skipf("MQ took another checkpoint, so the restart began in %s and read no old extent; run the test again", first)
+	}
+	return fmt.Sprintf("a copy of the running queue manager restarts without the extents before %s; %s", t.oldest, detail), nil
+}
+
+// isLogMissing reports whether strmqm has failed because it could not read the log.
+func isLogMissing(err error) bool {
+	text := err.Error()
+	return exitCode(err) == exitLogNotAvailable || strings.Contains(text, "AMQ7017") || strings.Contains(text, "AMQ6767")
+}
+
+// lastLoggedExtent returns the extent that the last message with an ID names, or "".
+func (t *test) lastLoggedExtent(ctx context.Context, id string) string {
+	message, err := t.lastLogged(ctx, id)
+	if err != nil {
+		return ""
+	}
+	extent, _ := message.Extent() // empty after an error
+	return extent
+}
