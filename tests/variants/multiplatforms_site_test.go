@@ -92,7 +92,11 @@ func playManualLog(base *site) {
 		}
 		return s.recreate()
 	})
-	s.expectOnly(s.run("--apply"))
+	if s.has(variant.ReuseUnderManual) { // the restore has placed a hold, which MQ might not respect
+		s.expectOnly(s.run("--apply"), finding.OthersMayDelete)
+	} else {
+		s.expectOnly(s.run("--apply"))
+	}
 
 	s.startWorkload("QM1", 150)
 	s.must(s.sim("advance", "24h"))

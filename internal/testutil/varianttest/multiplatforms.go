@@ -51,7 +51,7 @@ var multiplatforms = []Variant{
 	{Name: variant.CircularFromOtherNumber, Sites: circularSite,
 		Doc: "The files of a circular log are not numbered from 0, as after migmqlog."},
 	{Name: variant.ReuseUnderManual, Sites: []string{"manual"},
-		Doc: "With LogManagement=Manual too, MQ prepares its next extents under R names, and REUSESZ counts them."},
+		Doc: "With LogManagement=Manual too, MQ prepares its next extents under R names, and REUSESZ counts them. mqhk then warns while a hold, a note or a recovery window keeps log."},
 	{Name: variant.ArchlogOmitted, Sites: linearSites,
 		Doc:    "ARCHLOG is omitted, not blank, when no extent waits.",
 		Layout: replace("QMSTATUS", `ARCHLOG\( *\)`, "")},

@@ -67,6 +67,12 @@ func (t *test) readCompleted(ctx context.Context) (map[string]string, error) {
 }
 
 func (t *test) checkExtentFiles(ctx context.Context) (_ string, err error) {
+	files, _ := t.list(ctx, t.logDir) // readCompleted reports an error
+	for _, f := range files {
+		if kind, _, err := mq.ParseExtent(f.Name); err == nil && kind == mq.ReuseExtent { // this log is managed by hand
+			t.report.note(variant.ReuseUnderManual)
+		}
+	}
 	t.completed, err = t.readCompleted(ctx)
 	return "completed extents have one size and owner, and have data in their first pages", err
 }
