@@ -111,7 +111,8 @@ func (pl *planner) repeatedSize(plan structurePlan) int64 {
 
 // logDuringBackup returns the bytes of the logs that other members began or filled around the last
 // backup. A backup leaves out the messages of its last EXCLINT seconds, so it misses a burst at that
-// time. The log of the backup's own member does not count, because backups fill that too.
+// time. The log of the backup's own member does not count, because backups fill that too. Nor does that
+// of the backup queue manager, to which no application puts messages.
 func (pl *planner) logDuringBackup(s zos.Structure) (bytes int64) {
 	const usualDuration = time.Minute // MQ reports only the end of a backup
 	end := pl.group.Time(s.Backup.EndedAt)
@@ -119,7 +120,7 @@ func (pl *planner) logDuringBackup(s zos.Structure) (bytes int64) {
 	isDuring := func(t time.Time) bool { return t.After(start) && !t.After(end) }
 	for _, name := range pl.requiredMembers(s) {
 		m, ok := pl.group.Member(name)
-		if !ok || m.BSDS == nil || name == s.Backup.QueueManager || end.IsZero() {
+		if !ok || m.BSDS == nil || name == s.Backup.QueueManager || name == pl.target.Backup || end.IsZero() {
 			continue
 		}
 		isCounted := map[bsds.RBA]bool{} // an archive log may still be an active log too
