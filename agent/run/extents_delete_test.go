@@ -225,3 +225,12 @@ func TestRevertedLogStopsAllTasksOfRun(t *testing.T) {
 	}
 	fixture.checkActions(fixture.apply("conservative"), forExtents(100, 104, "delete N done"))
 }
+
+// With trust_error_log, the second opinion stands aside where MQ's status has no recovery point.
+func TestDeletesWithPointsFromErrorLog(t *testing.T) {
+	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+	fixture.policyText = strings.ReplaceAll(extentPolicies, `unsaved  = "delete"`, "unsaved = \"delete\"\ntrust_error_log = true")
+	fixture.reportPointsOnlyInErrorLog("S0000115.LOG", "S0000108.LOG")
+	fixture.checkActions(fixture.apply("conservative"), forExtents(100, 107, "delete N done"))
+	fixture.checkExtents(108, 120)
+}

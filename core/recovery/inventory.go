@@ -228,6 +228,9 @@ type Inventory struct {
 	Findings        []finding.Finding `json:"findings,omitzero"` // problems found while observing; a critical one blocks deletion
 	Backups         BackupHistory     `json:"-"`                 // the agent relies only on its own
 	Known           []KnownSegment    `json:"-"`                 // likewise
+	// PublishedIsUnnamed is set on IBM i while MQ says that the receiver of its [Published] point is not on
+	// the system. AMQJRNINF then has [UnknownName] instead of that receiver's name.
+	PublishedIsUnnamed bool `json:"-"`
 }
 
 // SegmentKind is the platform's term for its segments.

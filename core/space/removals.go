@@ -58,6 +58,7 @@ func AfterImages(inv recovery.Inventory, oldestUnit string) recovery.Inventory {
 		restart = inv.Segments[i].From
 	}
 
+	inv.PublishedIsUnnamed = false
 	inv.Required = slices.Clone(inv.Required)
 	for i := range inv.Required {
 		required := &inv.Required[i]

@@ -170,15 +170,15 @@ const (
 // Only a start that lacks a deleted extent may fail the check. The other scenarios fail, because
 // their queue managers cannot be created.
 func TestSelftestSkipsRestartRule(t *testing.T) {
-	const damageSnapshot = `test "$1" = -p && echo damaged >$data/selftest-$qm/snapshot/`
+	const damageCopy = `test "$1" = -p && echo damaged >$data/selftest-$qm/running/`
 	for name, c := range map[string]struct{ command, script, reason string }{
 		"no copy":          {"cp", `echo 'No space left on device' >&2; exit 1`, `cannot take a copy.*No space left`},
 		"crtmqm elsewhere": {"crtmqm", `case $qm in *5) exec real/crtmqm -ll -lf 64 $qm;; esac; exit 71`, `outside the test's directory`},
-		"damaged log":      {"endmqm", damageSnapshot + `log/$qm/amqhlctl.lfh; exec real/endmqm "$@"`, `unusable.*AMQ7017`},
-		"damaged object":   {"endmqm", damageSnapshot + `data/$qm/qmanager/QMANAGER; exec real/endmqm "$@"`, `unusable.*AMQ7472`},
-		"unreadable":       {"endmqm", damageSnapshot + `data/$qm/qm.ini; exec real/endmqm "$@"`, `unusable.*AMQ7018`},
-		"other failure":    {"strmqm", withoutOldExtents + ` && exit 71; exec real/strmqm "$@"`, `not for lack of an extent`},
-		"late checkpoint": {"cp", `case $qm in */snapshot) real/rcdmqimg -m $(ls $2/data) -t qmgr;; esac; exec /bin/cp "$@"`,
+		"damaged log":      {"endmqm", damageCopy + `log/$qm/amqhlctl.lfh; exec real/endmqm "$@"`, `unusable.*AMQ7017`},
+		"damaged object":   {"endmqm", damageCopy + `data/$qm/qmanager/QMANAGER; exec real/endmqm "$@"`, `unusable.*AMQ7472`},
+		"unreadable":       {"endmqm", damageCopy + `data/$qm/qm.ini; exec real/endmqm "$@"`, `unusable.*AMQ7018`},
+		"other failure":    {"strmqm", withoutOldExtents + ` && exit 71; exec real/strmqm "$@"`, `does not report a missing extent`},
+		"late checkpoint": {"cp", `case $qm in */running) real/rcdmqimg -m $(ls $2/data) -t qmgr;; esac; exec /bin/cp "$@"`,
 			`MQ took another checkpoint`},
 	} {
 		t.Run(name, func(t *testing.T) {

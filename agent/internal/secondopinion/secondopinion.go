@@ -9,8 +9,14 @@
 // A segment is "covered" if the task's strategy is not conservative, and this run has written the
 // segment's copy or has read that copy back. A save by the site's own tools covers nothing.
 //
-// Suppose that MQ reports MEDIALOG(S0000004.LOG) and RECLOG(S0000008.LOG). Extents 0 to 3 may then
-// be deleted, extents 4 to 7 only if they are covered, and the later extents not at all.
+// The rules, with an example for each:
+//
+//   - A segment that a hold keeps is never deleted.
+//   - Multiplatforms: MQ reports MEDIALOG(S0000004.LOG) and RECLOG(S0000008.LOG). Extents 0 to 3 may
+//     be deleted, extents 4 to 7 only if they are covered, and the later extents not at all.
+//   - IBM i: MQ publishes AMQA000004 as the oldest receiver that it needs. Receivers 0 to 3 may be
+//     deleted, and the later receivers only if they are covered.
+//   - If the reply cannot be read, nothing is deleted.
 package secondopinion
 
 import (
@@ -82,6 +88,7 @@ func isAtOrAfter(number, first string, limit int) bool {
 }
 
 // extents has the values of CURRLOG, RECLOG and MEDIALOG, by attribute. A blank value is left out.
+// Each attribute normally has one value. If the reply repeats an attribute, all its values count.
 type extents map[string][]string
 
 var (
@@ -107,24 +114,38 @@ func (log extents) checkPoints(d Delete) error {
 	if !extentName.MatchString(strings.ToUpper(d.Segment)) {
 		return errors.New("it is not a log extent")
 	}
-	// MQ writes to CURRLOG, a restart reads from RECLOG, and a media recovery from MEDIALOG.
+	if err := log.checkReadable(d.TrustsErrorLog); err != nil {
+		return err
+	}
+	for _, current := range log["CURRLOG"] {
+		if log.isFrom(d.Segment, current) {
+			return fmt.Errorf("MQ reports CURRLOG(%s), so this extent is not complete", current)
+		}
+	}
+	for _, restart := range log["RECLOG"] {
+		if log.isFrom(d.Segment, restart) {
+			return fmt.Errorf("MQ reports RECLOG(%s), so a restart needs this extent", restart)
+		}
+	}
+	for _, media := range log["MEDIALOG"] {
+		if log.isFrom(d.Segment, media) {
+			return requireCovered(d, fmt.Sprintf("MQ reports MEDIALOG(%s), so a media recovery needs this extent", media))
+		}
+	}
+	return nil
+}
+
+// checkReadable returns an error unless each attribute names an extent. With trust_error_log, an
+// attribute may be missing: the operator has then chosen to rely on MQ's error log instead, which this
+// package does not read.
+func (log extents) checkReadable(trustsErrorLog bool) error {
 	for _, attribute := range []string{"CURRLOG", "RECLOG", "MEDIALOG"} {
-		if len(log[attribute]) == 0 && !d.TrustsErrorLog {
+		if len(log[attribute]) == 0 && !trustsErrorLog {
 			return fmt.Errorf("the output of DISPLAY QMSTATUS has no %s", attribute)
 		}
-		for _, first := range log[attribute] {
-			if !extentName.MatchString(first) {
-				return fmt.Errorf("%s(%.40s) in the output of DISPLAY QMSTATUS names no extent", attribute, first)
-			}
-			if !log.isFrom(d.Segment, first) {
-				continue
-			}
-			why := fmt.Sprintf("MQ reports %s(%s), so it needs this extent", attribute, first)
-			if attribute != "MEDIALOG" {
-				return errors.New(why)
-			}
-			if err := requireCovered(d, why); err != nil {
-				return err
+		for _, value := range log[attribute] {
+			if !extentName.MatchString(value) {
+				return fmt.Errorf("%s(%.40s) in the output of DISPLAY QMSTATUS names no extent", attribute, value)
 			}
 		}
 	}
@@ -150,26 +171,12 @@ var (
 	receiverName = regexp.MustCompile(`^AMQ([A-Z])([0-9])([0-9]{5})$`)
 )
 
-// The characters of the user space, and their codes in EBCDIC (CCSID 37).
-const (
-	characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789$#@_.* "
-	ebcdic     = "\xC1\xC2\xC3\xC4\xC5\xC6\xC7\xC8\xC9\xD1\xD2\xD3\xD4\xD5\xD6\xD7\xD8\xD9\xE2\xE3\xE4\xE5\xE6\xE7\xE8\xE9" +
-		"\xF0\xF1\xF2\xF3\xF4\xF5\xF6\xF7\xF8\xF9\x5B\x7B\x7C\x6D\x4B\x5C\x40"
-)
-
 // IBMi reads the user space AMQJRNINF, in ASCII or EBCDIC. It is nil if it could not be read.
 func IBMi(userSpace []byte) Log {
 	if userSpaceLayout.Match(userSpace) {
 		return receivers(userSpace)
 	}
-	ascii := make([]byte, len(userSpace))
-	for i, code := range userSpace {
-		ascii[i] = '?'
-		if n := strings.IndexByte(ebcdic, code); n >= 0 {
-			ascii[i] = characters[n]
-		}
-	}
-	return receivers(ascii)
+	return receivers(fromEBCDIC(userSpace))
 }
 
 func (log receivers) checkPoints(d Delete) error {
@@ -177,26 +184,29 @@ func (log receivers) checkPoints(d Delete) error {
 	if match == nil {
 		return errors.New("the user space AMQJRNINF is missing, or has an unknown layout")
 	}
-	first := strings.TrimSpace(match[1]) // if it is blank, no receiver is from it on
+	oldest := strings.TrimSpace(match[1])
 	switch {
-	case first == "**********": // the receiver has left the system, so all that remain are newer
+	case oldest == "": // MQ gives only a time, and it takes much more code to find its receiver
+		return nil
+	case oldest == "**********": // that receiver has left the system, so any other may be needed
 		return requireCovered(d, "AMQJRNINF says that the oldest receiver that MQ needs has left the system")
-	case log.isFrom(d.Segment, first):
-		return requireCovered(d, "AMQJRNINF says that MQ needs the receivers from "+first+" on")
+	case log.isFrom(d.Segment, oldest):
+		return requireCovered(d, fmt.Sprintf("AMQJRNINF says that MQ needs the receivers from %s on", oldest))
 	}
 	return nil
 }
 
 func (receivers) isFrom(segment, first string) bool {
+	const letter, restoreDigit, number = 1, 2, 3 // the parts of receiverName
 	s := receiverName.FindStringSubmatch(segment)
 	f := receiverName.FindStringSubmatch(first)
 	switch {
-	case s == nil || f == nil || s[1] != f[1]: // these names have no order
+	case s == nil || f == nil || s[letter] != f[letter]: // these names have no order
 		return segment == first
-	case s[2] != f[2]:
-		return isAtOrAfter(s[2], f[2], 10)
+	case s[restoreDigit] != f[restoreDigit]:
+		return isAtOrAfter(s[restoreDigit], f[restoreDigit], 10)
 	}
-	return isAtOrAfter(s[3], f[3], 100_000)
+	return isAtOrAfter(s[number], f[number], 100_000)
 }
 
 // ZOS returns the log of a queue manager on z/OS, where only a hold without a segment is checked. The
@@ -208,3 +218,20 @@ type archiveLogs struct{}
 func (archiveLogs) checkPoints(Delete) error { return nil }
 
 func (archiveLogs) isFrom(_, _ string) bool { return false }
+
+// fromEBCDIC converts the characters that AMQJRNINF can have from CCSID 37. Any other becomes "?".
+func fromEBCDIC(text []byte) string {
+	const (
+		characters = "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789$#@_.* "
+		codes      = "\xC1\xC2\xC3\xC4\xC5\xC6\xC7\xC8\xC9\xD1\xD2\xD3\xD4\xD5\xD6\xD7\xD8\xD9\xE2\xE3\xE4\xE5\xE6\xE7\xE8\xE9" +
+			"\xF0\xF1\xF2\xF3\xF4\xF5\xF6\xF7\xF8\xF9\x5B\x7B\x7C\x6D\x4B\x5C\x40"
+	)
+	ascii := make([]byte, len(text))
+	for i, code := range text {
+		ascii[i] = '?'
+		if n := strings.IndexByte(codes, code); n >= 0 {
+			ascii[i] = characters[n]
+		}
+	}
+	return string(ascii)
+}

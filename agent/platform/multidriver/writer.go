@@ -252,8 +252,8 @@ func (w *writer) logDirOf(ctx context.Context, queueManager string) (*logDir, er
 }
 
 // Remove deletes one extent. The extent must be a log extent (Snnnnnnn.LOG) in the queue
-// manager's log directory and be older than CURRLOG. The file must also
-// still have the fingerprint (size, modification time and so on) that the plan recorded.
+// manager's log directory and be older than CURRLOG. The file must also still have the
+// fingerprint (size, modification time and so on) that the plan recorded.
 // Only a linear log with LogManagement=Manual allows this; in other modes MQ deletes
 // extents itself.
 func (w *writer) Remove(ctx context.Context, r connect.Removal) (mq.Response, sdk.State, error) {

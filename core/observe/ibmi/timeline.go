@@ -63,6 +63,7 @@ func (jr *journalReader) buildInventory() {
 			Name: cmp.Or(point.name, timeline[pointSlots[i]].segment.ID.Name), Origin: point.origin,
 		})
 	}
+	inv.PublishedIsUnnamed = jr.firstReading.deleted
 	jr.compareWithEarlierRuns()
 	for _, required := range noted {
 		required.From -= recovery.Position(dropped)

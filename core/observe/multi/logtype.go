@@ -105,15 +105,20 @@ func (r *logReader) resolveLogManagement() (LogManagement, string) {
 //
 // That has two possible causes, which mqhk cannot tell apart. MQ may prepare its next extents under
 // these names with any setting. Or qm.ini was edited without a restart, so that MQ still manages the
-// log itself. In both cases, mqhk may delete the extents that no recovery needs.
+// log itself. In both cases, mqhk cleans the log as usual: what it deletes is either unneeded, or
+// has a copy in a store.
 func (r *logReader) reuseSign() string {
 	if r.facts.Log.Type != Linear || r.facts.Log.Management != Manual {
 		return ""
 	}
-	if size, _ := r.status.attribute("REUSESZ"); isAboveZero(size) {
+	size, _ := r.status.attribute("REUSESZ")
+	switch {
+	case size == "":
+		return joinNames(r.facts.Reuse)
+	case isAboveZero(size):
 		return "REUSESZ(" + size + ")"
 	}
-	return joinNames(r.facts.Reuse)
+	return "" // any R files are left over from an earlier setting
 }
 
 // isAboveZero reports whether a size in DISPLAY QMSTATUS is neither blank nor 0.

@@ -107,6 +107,7 @@ func TestLogTypeAndManagement(t *testing.T) {
 		{"Manual, and extents are held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16)"), defaultDeleted, "others-may-delete"},
 		{"Manual, with extents for reuse and extents to archive", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16) ARCHSZ(16)"), "", "log-not-identified"},
 		{"Manual, with extents for reuse and none to archive", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(16) ARCHSZ(0)"), defaultDeleted, "others-may-delete"},
+		{"Manual, and R files are left over", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(0)").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), defaultDeleted, ""},
 		{"Manual, and none is held for reuse", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ(0)"), defaultDeleted, ""},
 		{"Manual, and REUSESZ is blank", base.edit(t, qmstatus, "STANDBY(NOPERMIT)", "REUSESZ( )"), defaultDeleted, ""},
 		{"Automatic, and there are R files", withManagement("Automatic").with(activeDir, base.body(t, activeDir)+fileLine("R0000099.LOG")), "", ""},

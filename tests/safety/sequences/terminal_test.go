@@ -67,6 +67,10 @@ func (s *terminal) run(args ...string) result {
 		line += fmt.Sprintf("  # exit %d: %.400s", r.status, strings.Join(strings.Fields(r.stderr), " "))
 	}
 	s.trace = append(s.trace, line)
+	// Whatever the operator does, only a bug in mqhk makes the guard and the second opinion disagree.
+	if text := strings.Join(strings.Fields(r.stdout), " "); strings.Contains(text, "The second opinion refuses") {
+		s.fail("the second opinion has refused a delete:\n%s", r.stdout)
+	}
 	return r
 }
 

@@ -112,7 +112,8 @@ func (e *UnverifiedError) Error() string {
 //
 // The caller checks what is not in a snapshot: that the snapshot is recent and continues the log of
 // the plan in the same directory, that the configuration is unchanged, that the intent is durable,
-// and that the run still has the lease. It also asks the second opinion. [Checker.Recheck] has checked the order of the deletes.
+// and that the run still has the lease. It also asks the second opinion. [Checker.Recheck] has
+// checked the order of the deletes.
 func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 	permit := Permit{removals: make([]Removal, 0, len(steps))}
 	removed := progress.Removed.startingFrom(c.approved.present)

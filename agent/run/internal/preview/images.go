@@ -71,6 +71,7 @@ func withImages(inv recovery.Inventory, written int) recovery.Inventory {
 		}
 	}
 
+	inv.PublishedIsUnnamed = false
 	inv.Required = slices.Clone(inv.Required)
 	for i, required := range inv.Required {
 		switch required.Kind {

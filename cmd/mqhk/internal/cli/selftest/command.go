@@ -1,8 +1,7 @@
 // Package selftest implements "mqhk selftest", which tests mqhk against an installation of
 // IBM MQ. Its bundle is a zip file with the anonymised results, to attach to an issue.
 //
-// The restart rule is IBM's statement that a restart needs no extent before RECLOG. A snapshot is
-// a copy of the files of a running queue manager; it has what a crash would have left.
+// The restart rule is IBM's statement that a restart needs no extent before RECLOG.
 //
 // Only this package creates, stops, damages and deletes real queue managers. It is internal
 // to the command, so neither the agent nor a plugin can import it.

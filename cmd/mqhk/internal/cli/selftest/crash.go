@@ -1,6 +1,7 @@
 package selftest
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,78 +13,85 @@ import (
 
 // The entries of the workspace, besides [liveDir].
 const (
-	snapshotDir = "snapshot" // a copy of liveDir, taken while the queue manager ran
+	runningDir  = "running"  // a copy of liveDir, taken while the queue manager ran
 	extentsDir  = "extents"  // a copy of the extents, taken before mqhk deleted some
-	nextDir     = "next"     // a copy of snapshotDir that is about to become liveDir
+	nextDir     = "next"     // a copy of runningDir that is about to become liveDir
 	originalDir = "original" // the queue manager's own files, while a copy is liveDir
 )
 
 // checkRestartRule tests that a restart after a crash needs no extent before RECLOG.
 //
 // endmqm cannot imitate a crash. Even with -p, it normally takes a last checkpoint, after which
-// a restart reads no old extent. So the queue manager is started from a snapshot instead.
+// a restart reads no old extent. So the queue manager is started from a copy of its files that was
+// taken while it ran.
 //
-// A snapshot of a running queue manager can be inconsistent, and MQ then reports the same
-// AMQ7017 as for a missing extent. To tell the two apart, the snapshot is started twice: first
-// with the extents that mqhk has deleted, and then without them. If the first start fails, the
-// snapshot is unusable and the check is skipped. If only the second fails, the deleted extents
-// are the cause.
+// Such a copy can be inconsistent, and MQ then reports the same AMQ7017 as for a missing extent. To
+// tell the two apart, the copy is started twice: first with the extents that mqhk has deleted, and
+// then without them. If the first start fails, the copy is unusable and the check is skipped. If only
+// the second fails, the deleted extents are the cause.
 func (t *test) checkRestartRule(ctx context.Context) (string, error) {
-	running, err := t.takeSnapshot(ctx)
+	running, err := t.copyWhileRunning(ctx)
 	if err != nil {
-		return "", skipf("cannot take a copy of a running queue manager: %v", err)
-	}
-	if err := t.withSnapshot(ctx, t.startWithAllExtents); err != nil {
-		return "", skipf("the copy of the running queue manager is unusable, even with all its extents: %v", err)
+		return "", err
 	}
 
-	var detail string
-	var verdict error
-	wasUsed := false
-	err = t.withSnapshot(ctx, func(ctx context.Context) error {
-		detail, verdict = t.startWithKeptExtents(ctx, running)
-		wasUsed = true
-		return nil
-	})
-	if !wasUsed { // a later error does not change the verdict, and cleanUp reports what is left
+	if err := t.switchToCopy(ctx); err != nil {
 		return "", skipf("cannot use the copy of the running queue manager: %v", err)
 	}
+	startErr := t.startWithAllExtents(ctx)
+	switchErr := t.switchToOriginal(ctx)
+	if startErr != nil {
+		return "", skipf("the copy of the running queue manager is unusable, even with all its extents: %v", startErr)
+	}
+	if switchErr != nil {
+		return "", skipf("cannot put the queue manager's own files back: %v", switchErr)
+	}
+
+	if err := t.switchToCopy(ctx); err != nil {
+		return "", skipf("cannot use the copy of the running queue manager: %v", err)
+	}
+	detail, verdict := t.startWithKeptExtents(ctx, running)
+	_ = t.switchToOriginal(ctx) // an error does not change the verdict, and cleanUp reports what is left
 	if ctx.Err() == nil && !errors.As(verdict, new(skipError)) {
 		t.report.isRestartRuleUntested = false
 	}
 	return detail, verdict
 }
 
-// takeSnapshot creates the queue manager, lets mqhk delete the extents before RECLOG, copies the
-// files, and ends the queue manager. It returns the points at the time of the snapshot.
+// copyWhileRunning creates the queue manager, lets mqhk delete the extents before RECLOG, copies the
+// files, and ends the queue manager. It returns the points at the time of the copy.
 //
-// The snapshot follows the deletion. An earlier one could rightly need an extent that a later
+// The copy follows the deletion. An earlier copy could rightly need an extent that a later
 // checkpoint has released.
-func (t *test) takeSnapshot(ctx context.Context) (points, error) {
+//
+// If mqhk's own run fails, so does the check, because no other check has a queue manager outside MQ's
+// default directories. Any other error only skips the check.
+func (t *test) copyWhileRunning(ctx context.Context) (points, error) {
+	skip := func(err error) error { return skipf("cannot take a copy of a running queue manager: %v", err) }
 	if err := t.setUpInWorkspace(ctx); err != nil {
-		return points{}, err
+		return points{}, skip(err)
 	}
 	if _, err := t.separatePoints(ctx); err != nil && !errors.As(err, new(skipError)) {
-		return points{}, err
+		return points{}, skip(err)
 	}
 	if _, err := t.runPolicy(ctx, t.scenario.policy, false); err != nil { // the first run must be a dry run
 		return points{}, err
 	}
 	if err := t.workspace.copy(ctx, t.logDir, t.workspace.path(extentsDir)); err != nil {
-		return points{}, err
+		return points{}, skip(err)
 	}
 	if _, err := t.deleteExtents(ctx); err != nil {
 		return points{}, err
 	}
-	if err := t.workspace.copy(ctx, t.workspace.path(liveDir), t.workspace.path(snapshotDir)); err != nil {
-		return points{}, err
+	if err := t.workspace.copy(ctx, t.workspace.path(liveDir), t.workspace.path(runningDir)); err != nil {
+		return points{}, skip(err)
 	}
 	running, err := t.points(ctx)
 	if err != nil {
-		return points{}, err
+		return points{}, skip(err)
 	}
 	if err := t.stop(ctx, "-p"); err != nil {
-		return points{}, err
+		return points{}, skip(err)
 	}
 	// AMQ7467 names RECLOG after each checkpoint.
 	if running.restart < running.current && t.lastLoggedExtent(ctx, "AMQ7467") >= running.current {
@@ -118,32 +126,34 @@ func (t *test) setUpInWorkspace(ctx context.Context) error {
 	return w.requireLive(ctx, t.logDir)
 }
 
-// withSnapshot replaces the files of the ended queue manager with a new copy of the snapshot,
-// and calls use. Then it ends the queue manager and puts the original files back, because dltmqm
-// may refuse an unusable copy. After an error, it must not be called again.
-func (t *test) withSnapshot(ctx context.Context, use func(context.Context) error) error {
+// switchToCopy replaces the files of the ended queue manager with those that it had while it ran.
+// Unless it fails, the caller must call switchToOriginal.
+func (t *test) switchToCopy(ctx context.Context) error {
 	w := t.workspace
-	if err := w.copy(ctx, w.path(snapshotDir), w.path(nextDir)); err != nil {
+	if err := w.copy(ctx, w.path(runningDir), w.path(nextDir)); err != nil {
 		return err
 	}
 	// Ctrl-C must not leave the queue manager without its files.
-	uninterrupted := context.WithoutCancel(ctx)
-	if err := w.replaceLive(uninterrupted, nextDir, originalDir); err != nil {
-		return err
-	}
-	useErr := use(ctx)
-	if state, _ := t.state(uninterrupted); state != "STATUS NOT AVAILABLE" { // as for a copy that MQ cannot read
-		if err := t.stop(uninterrupted, "-i"); err != nil {
-			return errors.Join(useErr, err)
-		}
-	}
-	if err := w.replaceLive(uninterrupted, originalDir, nextDir); err != nil {
-		return errors.Join(useErr, err)
-	}
-	return errors.Join(useErr, w.run(uninterrupted, "rm", "-rf", w.path(nextDir)))
+	return w.replaceLive(context.WithoutCancel(ctx), nextDir, originalDir)
 }
 
-// startWithAllExtents adds the deleted extents to the snapshot, and checks that it is usable.
+// switchToOriginal ends the queue manager and puts its own files back, also after Ctrl-C, because
+// dltmqm may refuse an unusable copy.
+func (t *test) switchToOriginal(ctx context.Context) error {
+	ctx = context.WithoutCancel(ctx)
+	w := t.workspace
+	if state, _ := t.state(ctx); state != "STATUS NOT AVAILABLE" { // as for a copy that MQ cannot read
+		if err := t.stop(ctx, "-i"); err != nil {
+			return err
+		}
+	}
+	if err := w.replaceLive(ctx, originalDir, nextDir); err != nil {
+		return err
+	}
+	return w.run(ctx, "rm", "-rf", w.path(nextDir))
+}
+
+// startWithAllExtents adds the deleted extents to the copy, and checks that it is usable.
 func (t *test) startWithAllExtents(ctx context.Context) error {
 	if err := t.workspace.requireLive(ctx, t.logDir); err != nil {
 		return err
@@ -163,29 +173,34 @@ func (t *test) startWithAllExtents(ctx context.Context) error {
 	}
 	// MQ repairs some damaged objects while it starts. That is a media recovery, which rightly
 	// needs extents before RECLOG, so the second start would fail.
-	if _, err := t.lastLogged(ctx, "AMQ7472"); err == nil {
+	log, err := t.errorLog(ctx)
+	if err != nil {
+		return err
+	}
+	if bytes.Contains(log, []byte("AMQ7472")) {
 		return errors.New("MQ reports a damaged object (AMQ7472)")
 	}
 	return nil
 }
 
-// startWithKeptExtents starts the snapshot as it was taken. running has its points.
+// startWithKeptExtents starts the copy as it was taken. running has its points.
 func (t *test) startWithKeptExtents(ctx context.Context, running points) (string, error) {
 	defer t.addErrorLog(ctx, "crash-kept-extents")
 	if err := t.start(ctx); err != nil {
 		if !isLogMissing(err) || ctx.Err() != nil {
-			return "", skipf("the copy of the running queue manager did not start, but not for lack of an extent: %v", err)
+			return "", skipf("the copy of the running queue manager started with the deleted extents, but not without them, "+
+				"and MQ does not report a missing extent: %v; report this before you let mqhk delete log", err)
 		}
 		t.report.note(variant.ReclogTooLate)
 		return "", fmt.Errorf("%w; MQ reports RECLOG %s, but a restart needs an extent before %s; do not let mqhk delete log on this installation",
 			err, running.restart, t.oldest)
 	}
 	detail, err := t.compare(ctx)
-	if exitCode(err) != 0 {
-		return "", skipf("the copy of the running queue manager started, but its messages cannot be read: %v", err)
+	if errors.Is(err, errDamaged) || errors.Is(err, errMessagesDiffer) {
+		return "", err
 	}
 	if err != nil {
-		return "", err
+		return "", skipf("the copy of the running queue manager started, but its messages cannot be read: %v", err)
 	}
 	// A start proves nothing if it did not need the oldest extent. AMQ7374 names the first extent
 	// that MQ has read, but older releases may lack this message.

@@ -278,6 +278,8 @@ var (
 	errDamaged    = errors.New("the queue is damaged (reason 2101)")
 )
 
+var errMessagesDiffer = errors.New("the messages on the queue differ from those that were put")
+
 // compare checks the content and order of the messages. Unlike amqsget, amqsbcg neither
 // removes them nor waits for more.
 func (m *manager) compare(ctx context.Context) (string, error) {
@@ -299,7 +301,7 @@ func (m *manager) compare(ctx context.Context) (string, error) {
 		if err != nil {
 			return "", err
 		}
-		return "", fmt.Errorf("the %d messages on the queue differ from the %d that were put", len(found), len(m.messages))
+		return "", fmt.Errorf("%w: %d were put, and %d are on the queue", errMessagesDiffer, len(m.messages), len(found))
 	}
 	return fmt.Sprintf("all %d persistent messages are intact", len(found)), nil
 }

@@ -58,7 +58,7 @@ func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string,
 func checkUnconfigured(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrPermission) {
-		return cliutil.Usagef("%v", withAccessAdvice(err))
+		return cliutil.Usagef("%v", withAccessAdvice(err, "--config"))
 	}
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return cliutil.Usagef("cannot write the configuration: %v; name another directory with --config", err)
@@ -72,8 +72,9 @@ func checkUnconfigured(dir string) error {
 }
 
 // withAccessAdvice adds what to do if err says that access is denied. The usual cause is
-// "sudo -u mqm mqhk init", which stays in the directory of the user who typed it.
-func withAccessAdvice(err error) error {
+// "sudo -u mqm mqhk init", which stays in the directory of the user who typed it. flags names the
+// flags that select another directory.
+func withAccessAdvice(err error, flags string) error {
 	if !errors.Is(err, fs.ErrPermission) {
 		return err
 	}
@@ -82,7 +83,7 @@ func withAccessAdvice(err error) error {
 		name = "user " + current.Username
 	}
 	return fmt.Errorf("%w\nmqhk init must create its files where %s can write. Change to such a directory, "+
-		"for example that user's home directory, or name one with --config", err, name)
+		"for example that user's home directory, or name one with %s", err, name, flags)
 }
 
 // createdPaths lists the files and directories that this command created, so that they
@@ -107,7 +108,7 @@ func (c *createdPaths) mkdirAll(dir string) error {
 		}
 	}
 	if err := os.Mkdir(dir, 0o755); err != nil {
-		return withAccessAdvice(err)
+		return withAccessAdvice(err, "--config")
 	}
 	*c = append(*c, createdPath{path: dir})
 	return nil
@@ -120,7 +121,7 @@ func (c *createdPaths) mkdirTree(dir string) error {
 		return err
 	}
 	if err := acl.Mkdir(dir); err != nil {
-		return withAccessAdvice(err)
+		return withAccessAdvice(err, "--config and --estate")
 	}
 	*c = append(*c, createdPath{path: dir, isTree: true})
 	return nil
@@ -129,7 +130,7 @@ func (c *createdPaths) mkdirTree(dir string) error {
 // writeFile creates a file. It fails if the file exists.
 func (c *createdPaths) writeFile(path, text string) error {
 	if err := cliutil.CreateFile(path, 0o644, strings.NewReader(text)); err != nil {
-		return withAccessAdvice(err)
+		return withAccessAdvice(err, "--config")
 	}
 	*c = append(*c, createdPath{path: path})
 	return nil
