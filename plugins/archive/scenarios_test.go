@@ -31,7 +31,7 @@ func TestScenarios(t *testing.T) {
 		{"media_lag_seen_earlier.mqt", [3]string{"000-065 keep"}, [3]string{mediaLagCodes + " recovery-point-pinned"}},
 		{"media_lag_new_log.mqt", [3]string{"000-065 keep"}, [3]string{}},
 		{"media_lag_automatic.mqt", [3]string{"000-065 keep", "000-065 keep", "000-065 keep"}, [3]string{managerRemovesCode + " " + mediaLagCodes + " recovery-point-pinned"}},
-		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-006 archive+delete, 007-009 keep"}, [3]string{"not-checked"}},
+		{"other_files.mqt", [3]string{"000-004 delete, 005-009 keep", "000-006 archive+delete, 007-009 keep", "000-006 archive+delete, 007-009 keep"}, [3]string{"others-may-delete"}},
 		{"native_ha.mqt", [3]string{"000-009 keep", "000-009 keep", "000-009 keep"}, [3]string{managerRemovesCode}},
 		{"number_wrap.mqt", [3]string{"995-997 delete, 998-003 keep", "995-000 archive+delete, 001-003 keep", "995-000 archive+delete, 001-003 keep"}, [3]string{}},
 		{"long_unit_of_work.mqt", [3]string{"100-111 delete, 112-130 keep", "100-111 archive+delete, 112-130 keep", "100-111 archive+delete, 112-130 keep"},

@@ -69,7 +69,8 @@ func TestRevertIsDetected(t *testing.T) {
 	}
 }
 
-// MQ says that the receiver of an entry is gone, but the time falls in one on the system.
+// MQ says that the receiver of an entry is gone, but the time falls in one on the system. That is a
+// finding unless the receiver is known to be restored. Either way, conservative deletes nothing yet.
 func TestRestoredReceiverNeedsEvidence(t *testing.T) {
 	gone := deletedMediaPoint().with("user space", "**********LIBA      20260527130000000")
 	seen := func(row string) *fakeSystem {
@@ -79,8 +80,8 @@ func TestRestoredReceiverNeedsEvidence(t *testing.T) {
 		return gone.with("holds", "ID,UNTIL,SEGMENT,REASON\n1,,"+name+",restore\n")
 	}
 	runCases(t, []journalCase{
-		{name: "seen there", system: seen("AMQA000007,2026-05-27 13:00:00"), deletes: "006 delete"},
-		{name: "held", system: held("LIBA/AMQA000007"), deletes: "006 delete"},
+		{name: "seen there", system: seen("AMQA000007,2026-05-27 13:00:00")},
+		{name: "held", system: held("LIBA/AMQA000007")},
 		{name: "another entry was seen", system: seen("AMQA000007,2026-05-27 13:00:01"), findings: "recovery-point-invalid"},
 		{name: "seen elsewhere", system: seen("AMQA000006,2026-05-27 13:00:00"), findings: "recovery-point-invalid"},
 		{name: "seen in a copy of another time", system: seen("AMQA000005,2026-05-27 13:00:00"), findings: "recovery-point-invalid"},

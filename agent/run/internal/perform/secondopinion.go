@@ -29,7 +29,7 @@ func (s *segments) askSecondOpinion(ctx context.Context, checker *guard.Checker,
 		_, request.HasCheckedCopy = s.verifiedAt[removal.ID]
 		objection := secondopinion.Check(checker.Snapshot().SecondOpinion, request)
 		if objection != nil && n > 0 {
-			return permit.First(n), nil //nolint:nilerr // the next call begins with this removal, and returns its error
+			return permit.First(n), nil // the next call begins with this removal, and returns its error
 		}
 		if objection != nil {
 			return guard.Permit{}, s.refusalError(ctx, checker, removal.ID, objection)
