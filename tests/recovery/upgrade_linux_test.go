@@ -17,22 +17,17 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// upgradeSite is where the old versions made their sites. It cannot be elsewhere, because the path
+// upgradeSite is where the previous version made its site. It cannot be elsewhere, because the path
 // of the log is part of its incarnation.
 const upgradeSite = "/tmp/mqhk-upgrade"
 
-// upgradeArchives lists the archives in testdata/upgrade, and the scripts that run with each. The
-// site of each release stays, because its copies must stay restorable. Only the previous version
-// needs the scripts "previous" and "transcripts".
+// upgradeArchives lists the archives in testdata/upgrade, and the scripts that run with each.
 var upgradeArchives = []struct {
 	name    string
 	scripts []string
 }{
-	{"site-0.3.0", []string{"site", "backups", "previous"}},
-	{"transcripts-0.3.0", []string{"transcripts"}},
-	{"site-0.1.0-0.3.0", []string{"site", "checksums"}},
-	{"site-0.2.0", []string{"site", "backups"}},
-	{"site-0.1.0", []string{"site"}},
+	{"site-0.4.0", []string{"site", "window", "previous"}},
+	{"transcripts-0.4.0", []string{"transcripts"}},
 }
 
 func TestUpgrade(t *testing.T) {

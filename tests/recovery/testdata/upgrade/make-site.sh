@@ -1,17 +1,15 @@
 #!/usr/bin/env bash
-# Makes a site with released versions of mqhk. Never edit what a version has written.
+# Makes site-VERSION.tar.gz with the previous version of mqhk. Never edit what it has written.
 #
-#   bash make-site.sh PROGRAM [CHECKOUT]      makes site-VERSION.tar.gz
-#   bash make-site.sh PROGRAM --then LATER    makes site-VERSION-LATER.tar.gz, which both have used
+#   bash make-site.sh /PATH/TO/PROGRAM /PATH/TO/ITS/CHECKOUT
 #
-# All paths are absolute. Give the checkout only for the previous version, whose plugins must work.
-# 0.1.0 is commit b8d4b5de, 0.2.0 is b8362dd5, and 0.3.0 is 0f2db2db.
+# 0.4.0 is commit aa0e2d13.
 set -euo pipefail
 umask 077
 program=$1
+checkout=$2
 mqhk() { "$program" "$@"; }
-version() { mqhk version | cut -d" " -f2; }
-name=site-$(version)
+name=site-$(mqhk version | cut -d" " -f2)
 fixtures=$PWD
 
 # The store has the only copies of S0000000.LOG and S0000001.LOG, which a media recovery needs.
@@ -50,17 +48,17 @@ END
   mqhk sim messages QM1 >messages.txt
 }
 
-# A second site, on IBM i, whose ledger has the history that the setting in $1 needs.
-make_history() (
+# A second site, on IBM i, whose ledger has the backup points of a recovery window.
+make_window() (
   mkdir -p ibmi/mqhk.d
   cd ibmi
-  cat >mqhk.d/policy.hcl <<END
+  cat >mqhk.d/policy.hcl <<'END'
 policy "nightly" {
   extends = "conservative"
   mode    = "apply"
 
   task "journal" "receivers" {
-    $1 = "3h"
+    recovery_window = "3h"
   }
 }
 END
@@ -75,12 +73,25 @@ END
   done
   mqhk sim workload ORDERS stop
   mqhk sim advance 30m
+
+  # List the receivers that this version keeps now and two hours later, and then undo these runs.
+  cp -a . ../saved
+  mqhk run --apply
+  list_receivers >../saved/kept-now.txt
+  mqhk sim advance 2h
+  mqhk run --apply
+  list_receivers >../saved/kept-later.txt
+  cd ..
+  rm -r ibmi
+  mv saved ibmi
 )
 
-# A locked executable, and the source of a Go plugin.
+list_receivers() { find estate -name '*.JRNRCV' | sort; }
+
+# A script, a locked plugin that speaks the protocol without the SDK, and the source of a Go plugin.
 make_plugins() {
   mkdir queues.d plugins
-  cp "$1/examples/dlq/mqhk-plugin-dlq" plugins
+  cp "$checkout/examples/dlq/check_dlq" "$fixtures/mqhk-plugin-dlq" plugins
   cat >queues.d/policy.hcl <<'END'
 plugins {
   directory = "../plugins"
@@ -90,6 +101,14 @@ policy "queues" {
   task "dlq" "queues" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
+  }
+
+  task "script" "dead-letters" {
+    targets = ["multiplatforms/*"]
+
+    config {
+      command = ["check_dlq", "10"]
+    }
   }
 }
 END
@@ -103,26 +122,12 @@ trap 'rm -rf /tmp/mqhk-upgrade' EXIT
 cd /tmp/mqhk-upgrade
 export MQHK_STATE=state
 make_queue_manager
+make_window
+make_plugins
 
-case $(version) in
-0.1.0) ;;
-0.2.0) make_history min_age ;;
-*) make_history recovery_window ;;
-esac
-
-if [ "${2:-}" = --then ]; then
-  program=$3
-  name=$name-$(version)
-  mqhk run
-  cp -a state state-before-apply
-  mqhk run --apply
-elif [ $# = 2 ]; then
-  make_plugins "$2"
-
-  # The ledger has an open alarm whose cause has gone.
-  mv vault unmounted
-  mqhk archive verify && exit 1
-  mv unmounted vault
-fi
+# The ledger has an open alarm whose cause has gone.
+mv vault unmounted
+mqhk archive verify && exit 1
+mv unmounted vault
 
 tar --owner=0 --group=0 --numeric-owner --sort=name -cf - -- * | gzip -9n >"$fixtures/$name.tar.gz"
