@@ -101,7 +101,7 @@ func (d *Daemon) makeUpDeadline(r ScheduledRun, m record.MakeUp) time.Time {
 	if m.Due.IsZero() || settings.CatchUpWithin == 0 {
 		return time.Time{}
 	}
-	if next, _ := r.Task.Schedule.Next(m.Scheduled.Add(-time.Second)); !m.Scheduled.IsZero() && !next.At.Equal(m.Scheduled) {
+	if next, _ := r.Task.Schedule.Next(m.Scheduled.Add(-time.Second)); !next.At.Equal(m.Scheduled) {
 		return time.Time{} // the operator has moved the schedule, perhaps away from a busy time
 	}
 	start := m.Due

@@ -5,7 +5,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -27,14 +26,12 @@ type Alarm struct {
 	Code    finding.Code `json:"code,omitempty"`    // task-failed by default
 	Object  string       `json:"object,omitempty"`  // Command by default
 	Target  string       `json:"target"`            // empty: not limited to one target
-	Task    string       `json:"task,omitempty"`    // set only by 0.1.0, for what is now a failed watch
 	Store   string       `json:"store,omitempty"`   // empty: not limited to one store
 	Segment string       `json:"segment,omitempty"` // the first that could not be restored
 	Error   string       `json:"error"`
 }
 
-// Alarms returns the alarms that have not been cleared, oldest first. They never expire and are
-// never rewritten, so any earlier version may have recorded them.
+// Alarms returns the alarms that have not been cleared, oldest first. They never expire.
 func (l *Ledger) Alarms(ctx context.Context) ([]Alarm, error) {
 	alarms, err := activeAlarms(ctx, l.db)
 	if err != nil {
@@ -52,11 +49,6 @@ func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
 	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) {
 		a.ID = r.Seq
 		a.At = r.timestamp()
-		for _, command := range []string{PruneCommand, RestoreCommand} {
-			if strings.HasPrefix(a.Command, command) { // up to 0.2.0, its arguments follow
-				a.Command = command
-			}
-		}
 		a.Code = cmp.Or(a.Code, finding.TaskFailed)
 		a.Object = cmp.Or(a.Object, a.Command)
 	})
@@ -90,7 +82,7 @@ func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, 
 // clears it. Only a change adds a row to the audit log.
 func (l *Ledger) SetAlarm(ctx context.Context, alarm Alarm, failure error) error {
 	isSame := func(a Alarm) bool {
-		return a.Command == alarm.Command && a.Target == alarm.Target && a.Task == alarm.Task
+		return a.Command == alarm.Command && a.Target == alarm.Target
 	}
 	active, err := l.Alarms(ctx)
 	switch {

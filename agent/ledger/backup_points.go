@@ -13,9 +13,6 @@ import (
 // [recovery.PointsToRecord]. If two runs do so at once, a point is lost, which only keeps more log.
 func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManager map[string][]recovery.BackupPoint) error {
 	return l.update(ctx, "recording the backup points of "+target, func(w *writeTx) error {
-		if err := w.ensureManagerTable("backup_point"); err != nil {
-			return err
-		}
 		for manager, points := range byManager {
 			body, err := json.Marshal(points)
 			if err != nil {
@@ -27,27 +24,14 @@ func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManage
 				return err
 			}
 		}
-		_, err := w.exec("DELETE FROM unneeded_segment WHERE target = ?", target)
-		return err
+		return nil
 	})
-}
-
-// ensureManagerTable is [writeTx.ensureTable] for a table with a JSON text for each queue manager.
-func (w *writeTx) ensureManagerTable(name string) error {
-	return w.ensureTable(name, "target TEXT NOT NULL, queue_manager TEXT NOT NULL, body TEXT NOT NULL, PRIMARY KEY (target, queue_manager)")
 }
 
 // backupPoints returns the backup points of a target as rows of its history.
 func (l *Ledger) backupPoints(ctx context.Context, target string) ([]agentstate.Observation, error) {
-	exists, err := l.hasTable(ctx, l.db, "backup_point")
-	if err != nil {
-		return nil, err
-	}
-	if !exists {
-		return l.unneededSegments(ctx, target)
-	}
 	var history []agentstate.Observation
-	err = forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
 		var body []byte
 		if err := rows.Scan(&body); err != nil {
 			return err
@@ -61,10 +45,7 @@ func (l *Ledger) backupPoints(ctx context.Context, target string) ([]agentstate.
 		}
 		return nil
 	}, "SELECT body FROM backup_point WHERE target = ? ORDER BY queue_manager", target)
-	if err != nil || len(history) > 0 {
-		return history, err
-	}
-	return l.unneededSegments(ctx, target)
+	return history, err
 }
 
 // PromisedSegments returns the segments in which the log of the promised backups of a target begins.
@@ -80,18 +61,4 @@ func (l *Ledger) PromisedSegments(ctx context.Context, target string) ([]string,
 		}
 	}
 	return segments, nil
-}
-
-// unneededSegments returns what versions before 0.3.0 have recorded for min_age, with one segment
-// for each run. Without it, an upgrade would keep the log for twice as long. The rows of a target
-// stay until a run records its backup points, and 0.3.0 may never have done so.
-func (l *Ledger) unneededSegments(ctx context.Context, target string) ([]agentstate.Observation, error) {
-	scan := func(rows *sql.Rows) (agentstate.Observation, error) {
-		o := agentstate.Observation{Kind: agentstate.UnneededKind}
-		var at int64
-		err := rows.Scan(&at, &o.Library, &o.Segment)
-		o.At = fromNanos(at)
-		return o, err
-	}
-	return queryAll(ctx, l.db, scan, "SELECT at, library, max(segment) FROM unneeded_segment WHERE target = ? GROUP BY at, library ORDER BY at, library", target)
 }

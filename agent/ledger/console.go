@@ -13,12 +13,8 @@ const consoleRetention = 35 * 24 * time.Hour
 
 // ConsoleExcerpt returns what was last saved of a z/OS console log, or nil.
 func (l *Ledger) ConsoleExcerpt(ctx context.Context, name string) ([]byte, error) {
-	exists, err := l.hasTable(ctx, l.db, "console_excerpt")
-	if err != nil || !exists {
-		return nil, err
-	}
 	var body []byte
-	err = l.db.QueryRowContext(ctx, "SELECT body FROM console_excerpt WHERE name = ?", name).Scan(&body)
+	err := l.db.QueryRowContext(ctx, "SELECT body FROM console_excerpt WHERE name = ?", name).Scan(&body)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}
@@ -36,9 +32,6 @@ func (l *Ledger) SaveConsoleExcerpt(ctx context.Context, name string, excerpt []
 		return err
 	}
 	return l.update(ctx, "saving console messages", func(w *writeTx) error {
-		if err := w.ensureTable("console_excerpt", "name TEXT PRIMARY KEY, at BIGINT NOT NULL, body BYTEA NOT NULL"); err != nil {
-			return err
-		}
 		if _, err := w.exec("DELETE FROM console_excerpt WHERE name = ? OR at < ?", name, toNanos(w.leaseNow.Add(-consoleRetention))); err != nil {
 			return err
 		}

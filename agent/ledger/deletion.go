@@ -1,12 +1,10 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
@@ -62,8 +60,6 @@ type SegmentDetails struct {
 
 // Deletions returns the deletions that match the target and the period of filter, including
 // those of runs that were killed. It returns an *IntegrityError if a row that it reads was changed.
-//
-// The rows of 0.1.0 lack some fields. No upgrade rewrites the audit log, so they stay until they expire.
 func (l *Ledger) Deletions(ctx context.Context, filter Filter) (DeletionList, error) {
 	list, err := l.deletions(ctx, filter)
 	if err != nil {
@@ -151,7 +147,6 @@ type auditTrail struct {
 	open     map[int64]*intendedAction    // by intent ID
 	saves    map[string][]*intendedAction // the save-document actions, by run and target
 	archived map[segmentKey]string        // the names of stores
-	holders  map[string]string            // of the leases, by run
 }
 
 func newAuditTrail(target string) *auditTrail {
@@ -161,7 +156,6 @@ func newAuditTrail(target string) *auditTrail {
 		open:     map[int64]*intendedAction{},
 		saves:    map[string][]*intendedAction{},
 		archived: map[segmentKey]string{},
-		holders:  map[string]string{},
 	}
 }
 
@@ -179,10 +173,6 @@ func (t *auditTrail) add(r row) error {
 		if saves := t.saves[r.Run+" "+r.Target]; len(saves) > 0 {
 			err = json.Unmarshal(r.Body, &saves[len(saves)-1].saved)
 		}
-	case kindClaim:
-		var claim claimBody
-		err = json.Unmarshal(r.Body, &claim)
-		t.holders[r.Run] = claim.Holder
 	}
 	if err != nil {
 		return fmt.Errorf("audit log row %d: %w", r.Seq, err)
@@ -239,9 +229,6 @@ func (t *auditTrail) addOutcomes(r row) error {
 		if a.Kind == sdk.KindArchive && o.Store != "" {
 			t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}] = o.Store
 		}
-		if a.Kind == sdk.KindSaveDocument && a.saved.Store == "" && o.Store != "" { // 0.1.0 recorded no version
-			a.saved = SavedDocument{Store: o.Store, Version: a.Object}
-		}
 		if isFinal(o.State) {
 			delete(t.open, o.Intent)
 		}
@@ -252,9 +239,6 @@ func (t *auditTrail) addOutcomes(r row) error {
 // deletionsOf returns the deletions of a run.
 func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 	run := rec.Run
-	if run.User == "" { // 0.1.0 recorded it only in the leases
-		run.User, _, _ = strings.Cut(t.holders[run.ID], "@"+run.Host)
-	}
 	var list []Deletion
 	for _, task := range rec.Targets {
 		common := Deletion{Target: task.Name, Outcome: sdk.Done, User: run.User, Host: run.Host, Policy: task.Policy, Task: task.Task, Run: run.ID}
@@ -263,7 +247,6 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 			common.Time = started.UTC()
 			list = append(list, prunedCopies(common, task)...)
 		}
-		sizes := segmentSizes(task)
 		for _, a := range t.byRun[run.ID] {
 			if a.target != task.Name || a.task != task.Policy+"/"+task.Task {
 				continue
@@ -272,7 +255,7 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 			common.Reason = a.Reason
 			switch a.Kind {
 			case sdk.KindDelete:
-				list = append(list, deletedSegment(common, a, sizes)...)
+				list = append(list, deletedSegment(common, a)...)
 			case sdk.KindDeleteFile:
 				list = append(list, deletedFiles(common, a, task)...)
 			default:
@@ -283,15 +266,6 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 	return list
 }
 
-// segmentSizes stands in for the sizes that the intents of 0.1.0 lack.
-func segmentSizes(task record.Target) map[recovery.SegmentID]int64 {
-	sizes := make(map[recovery.SegmentID]int64, len(task.Segments))
-	for _, s := range task.Segments {
-		sizes[recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}] = s.Bytes
-	}
-	return sizes
-}
-
 // knownSize returns nil for 0, because no segment or copy is empty.
 func knownSize(bytes int64) *int64 {
 	if bytes == 0 {
@@ -300,7 +274,7 @@ func knownSize(bytes int64) *int64 {
 	return &bytes
 }
 
-func deletedSegment(d Deletion, a *intendedAction, sizes map[recovery.SegmentID]int64) []Deletion {
+func deletedSegment(d Deletion, a *intendedAction) []Deletion {
 	if !isFinal(a.state) {
 		d.Outcome = sdk.Unknown
 	} else if a.state != sdk.Done {
@@ -311,7 +285,7 @@ func deletedSegment(d Deletion, a *intendedAction, sizes map[recovery.SegmentID]
 	}
 	d.Kind = DeletedSegment
 	d.Object = a.Segment.String()
-	d.Bytes = knownSize(cmp.Or(a.details.Bytes, sizes[a.Segment]))
+	d.Bytes = knownSize(a.details.Bytes)
 	if a.details.Store != "" {
 		d.CopyStore = a.details.Store
 		d.CopyName = a.Segment.String()

@@ -17,7 +17,7 @@ import (
 type SavedDocument struct {
 	Store   string        `json:"store"`
 	Version string        `json:"version"`           // as NAME@NUMBER
-	QMID    string        `json:"qmid,omitempty"`    // not recorded by 0.2.0
+	QMID    string        `json:"qmid,omitempty"`    // empty if the queue manager did not report it
 	Expired []record.File `json:"expired,omitempty"` // the earlier versions that were deleted
 	// Replaces has the paths of the manifests of the unreadable versions that it makes up for.
 	Replaces []string `json:"replaces,omitempty"`

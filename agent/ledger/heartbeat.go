@@ -43,8 +43,7 @@ type Agent struct {
 	Unattended []string `json:"-"`
 }
 
-// AgentConfig is what the other agents need to know of an agent's configuration. It is empty
-// for an agent of 0.3.0.
+// AgentConfig is what the other agents need to know of an agent's configuration.
 type AgentConfig struct {
 	Targets   []string    `json:"targets"`             // that it runs and watches
 	Retention []Retention `json:"retention,omitempty"` // only in a shared ledger
@@ -120,11 +119,7 @@ func (w *writeTx) putAgent(a Agent) error {
 	if err != nil {
 		return err
 	}
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, "agent_config")
-	if err == nil && !exists { // 0.3.0 on another host can ignore the table
-		_, err = w.exec("CREATE TABLE agent_config (id TEXT PRIMARY KEY, body TEXT NOT NULL)")
-	}
-	if err != nil {
+	if err := w.ensureTable("agent_config", "id TEXT PRIMARY KEY, body TEXT NOT NULL"); err != nil {
 		return err
 	}
 	body, err := json.Marshal(a.Config)

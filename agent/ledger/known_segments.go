@@ -39,9 +39,6 @@ func (l *Ledger) RecordKnownSegments(ctx context.Context, target string, inv rec
 		return err
 	}
 	return l.update(ctx, "recording the known segments of "+target, func(w *writeTx) error {
-		if err := w.ensureManagerTable("known_segment"); err != nil {
-			return err
-		}
 		_, err := w.exec(`INSERT INTO known_segment (target, queue_manager, body) VALUES (?, ?, ?)
 			ON CONFLICT (target, queue_manager) DO UPDATE SET body = excluded.body`, target, inv.QueueManager, string(body))
 		return err
@@ -50,12 +47,8 @@ func (l *Ledger) RecordKnownSegments(ctx context.Context, target string, inv rec
 
 // knownSegments returns those of a target, by queue manager.
 func (l *Ledger) knownSegments(ctx context.Context, target string) (map[string][]recovery.KnownSegment, error) {
-	exists, err := l.hasTable(ctx, l.db, "known_segment")
-	if err != nil || !exists {
-		return nil, err
-	}
 	byManager := map[string][]recovery.KnownSegment{}
-	err = forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
 		var manager string
 		var body []byte
 		if err := rows.Scan(&manager, &body); err != nil {

@@ -94,7 +94,6 @@ type Ledger struct {
 	file os.FileInfo // of path, when it was opened
 
 	knownTables sync.Map // see hasTable
-	unmigrated  sync.Map // by queue manager, the result of checksumsFromOutcomes
 
 	retention time.Duration
 	verified  atomic.Pointer[int64] // the next value for the table verified, or nil
@@ -227,8 +226,8 @@ func (l *Ledger) Close() error {
 	return nil
 }
 
-// ensureTable creates a table that an older ledger lacks. The schema version stays the same,
-// because an older mqhk on another host can ignore the table.
+// ensureTable creates a table that is not in the schema, or was not when the ledger was created. The
+// schema version stays the same, because the previous mqhk on another host can ignore the table.
 func (w *writeTx) ensureTable(name, columns string) error {
 	exists, err := w.ledger.hasTable(w.ctx, w.tx, name)
 	if err != nil || exists {
@@ -238,8 +237,7 @@ func (w *writeTx) ensureTable(name, columns string) error {
 	return err
 }
 
-// hasTable reports whether the ledger has a table that was added after 0.1.0. Every version creates
-// such a table only when it first writes to it, so the last version to use a ledger proves nothing.
+// hasTable reports whether the ledger has a table that is created by the first write to it.
 func (l *Ledger) hasTable(ctx context.Context, q querier, name string) (bool, error) {
 	if _, exists := l.knownTables.Load(name); exists {
 		return true, nil

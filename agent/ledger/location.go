@@ -54,17 +54,9 @@ func (l *Ledger) OtherLogLocations(ctx context.Context, target string) ([]LogLoc
 }
 
 func (l *Ledger) readLocations(ctx context.Context, condition, arg string) ([]LogLocation, error) {
-	const op = "reading the locations of logs"
-	exists, err := l.hasTable(ctx, l.db, "log_location")
-	if err != nil {
-		return nil, fmt.Errorf("%s: %w", op, sqlite.Classify(err))
-	}
-	if !exists {
-		return nil, nil
-	}
 	found, err := queryAll(ctx, l.db, scanLocation, "SELECT body FROM log_location WHERE "+condition+" ORDER BY target", arg)
 	if err != nil {
-		return nil, fmt.Errorf("%s: %w", op, err)
+		return nil, fmt.Errorf("reading the locations of logs: %w", sqlite.Classify(err))
 	}
 	return found, nil
 }
@@ -87,9 +79,6 @@ func (l *Ledger) RecordLogLocation(ctx context.Context, location LogLocation) er
 		return err
 	}
 	return l.update(ctx, "recording the location of the log of "+location.Target, func(w *writeTx) error {
-		if err := w.ensureTable("log_location", "target TEXT PRIMARY KEY, real_path TEXT NOT NULL, body TEXT NOT NULL"); err != nil {
-			return err
-		}
 		if location.AcceptedBy != "" {
 			if _, err := w.appendRow(row{Kind: kindLocation, Target: location.Target, Body: body}); err != nil {
 				return err

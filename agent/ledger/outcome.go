@@ -29,7 +29,7 @@ type outcome struct {
 	State    sdk.State `json:"state"`
 	Evidence string    `json:"evidence,omitempty"`
 	Store    string    `json:"store,omitempty"`  // to which an archive action wrote its copy
-	SHA256   string    `json:"sha256,omitempty"` // of that copy; not recorded by 0.1.0
+	SHA256   string    `json:"sha256,omitempty"` // of that copy
 }
 
 // scanOutcomes reads an audit log row that records outcomes.

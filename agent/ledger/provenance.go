@@ -5,6 +5,8 @@ import (
 	"database/sql"
 	"fmt"
 	"time"
+
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // Provenance is the ledger's evidence of which copies were made for a target. A manifest names
@@ -47,11 +49,27 @@ func (l *Ledger) readProvenance(ctx context.Context, target, queueManager string
 	err = l.forEachArchived(ctx, queueManager, func(archiver string, o outcome) {
 		if o.SHA256 != "" {
 			p.Archivers[o.SHA256] = append(p.Archivers[o.SHA256], archiver)
-		} else if old, ok := parseOldEvidence(o); ok {
-			p.Archivers[old.SHA256] = append(p.Archivers[old.SHA256], archiver)
 		}
 	})
 	return p, err
+}
+
+// forEachArchived visits the outcomes of the actions that wrote to a store, on all targets whose
+// queue manager has the given name.
+func (l *Ledger) forEachArchived(ctx context.Context, queueManager string, visit func(target string, o outcome)) error {
+	return forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+		r, outcomes, err := scanOutcomes(rows)
+		if err != nil {
+			return err
+		}
+		for _, o := range outcomes {
+			if o.State == sdk.Done && o.Store != "" {
+				visit(r.Target, o)
+			}
+		}
+		return nil
+	}, "SELECT "+rowColumns+" FROM audit_log WHERE kind = ? AND target IN (SELECT target FROM used_store WHERE queue_manager = ? AND store NOT LIKE ?) ORDER BY seq",
+		kindOutcome, queueManager, "%"+documentsSuffix)
 }
 
 func scanText(rows *sql.Rows) (text string, err error) {

@@ -22,7 +22,7 @@ import (
 
 func TestAlarms(t *testing.T) {
 	s, ctx := newScenario(t)
-	alarms := []Alarm{{Command: "a", Target: "QM1"}, {Command: "b", Target: "QM1", Store: "vault"}, {Command: "a", Target: "QM2"}, {Command: "a", Target: "QM1", Task: "log"}}
+	alarms := []Alarm{{Command: "a", Target: "QM1"}, {Command: "b", Target: "QM1", Store: "vault"}, {Command: "a", Target: "QM2"}}
 	read := func() (any, error) { return s.Alarms(ctx) }
 	for _, alarm := range slices.Concat(alarms, alarms) {
 		s.do(func() error { return s.SetAlarm(ctx, alarm, io.EOF) })
@@ -69,15 +69,6 @@ func TestNotifications(t *testing.T) {
 
 func TestEvidence(t *testing.T) {
 	s, ctx := newScenario(t)
-	for _, mode := range []string{"apply", "plan", "restore"} {
-		rec := testRecord(mode, firstNight)
-		rec.Run.Mode = mode
-		rec.Targets[0].Name = mode
-		addRun(t, s.Ledger, rec)
-	}
-	s.exec("DROP TABLE watch")
-	watches := func() (any, error) { return s.Watches(ctx) }
-	s.show("watches in a ledger of 0.1.0", watches)
 	retired := record.Watch{Target: "down", At: firstNight, Failures: 1, Retired: &record.Retirement{At: firstNight}}
 	for _, watch := range []record.Watch{retired, {Target: "up", At: firstNight}} {
 		s.do(func() error { return s.UpdateWatch(ctx, watch.Target, func(w *record.Watch) { *w = watch }) })
@@ -86,7 +77,7 @@ func TestEvidence(t *testing.T) {
 	s.exec(`UPDATE watch SET body = '{"at":"2026-05-01T02:00:00Z","failures":"x","retired":{}}' WHERE target = 'down'`)
 	s.show("a damaged watch proves nothing", func() (any, error) { return s.Watch(ctx, "down") })
 	s.show("and retires nothing", func() (any, error) { return s.RetiredWatches(ctx) })
-	s.show("all watches", watches)
+	s.show("all watches", func() (any, error) { return s.Watches(ctx) })
 
 	s.do(func() error {
 		return s.RecordVerifications(ctx, []Verification{
@@ -103,8 +94,7 @@ func TestEvidence(t *testing.T) {
 
 func TestLocations(t *testing.T) {
 	s, ctx := newScenario(t)
-	s.exec("DROP TABLE log_location")
-	s.show("in a ledger of 0.1.0", func() (any, error) { return s.LogLocation(ctx, "QM2") })
+	s.show("none yet", func() (any, error) { return s.LogLocation(ctx, "QM2") })
 	for _, location := range []LogLocation{
 		{Target: "QM1", RealPath: "/new"}, {Target: "QM2", RealPath: "/old"}, {Target: "QM3", RealPath: "/old"},
 		{Target: "QM2", Path: "/link", RealPath: "/new", Inode: "7", Machine: "m", Incarnation: "i", AcceptedBy: "ann", SharedWith: []string{"QM1"}},
@@ -127,10 +117,7 @@ func TestConsoleExcerpts(t *testing.T) {
 			return string(body), err
 		})
 	}
-	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("new ledger")) })
-	s.exec("DROP TABLE console_excerpt")
-	s.knownTables.Clear()
-	show("in a ledger of 0.2.0", "a")
+	show("none yet", "a")
 	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("first")) })
 	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "a", []byte("second")) })
 	s.do(func() error { return s.SaveConsoleExcerpt(ctx, "b", []byte("other")) })
@@ -205,7 +192,6 @@ func TestAdoption(t *testing.T) {
 	}
 }
 
-// A ledger of 0.2.0 has no backup points. What it has for min_age stands in until the first run.
 func TestBackupPoints(t *testing.T) {
 	s, ctx := newScenario(t)
 	show := func(label, target string) {
@@ -218,15 +204,8 @@ func TestBackupPoints(t *testing.T) {
 			return s.RecordBackupPoints(ctx, "T1", map[string][]recovery.BackupPoint{manager: points})
 		})
 	}
-	must(t, s.update(ctx, "going back to 0.2.0", func(w *writeTx) error {
-		_, err := w.exec("DROP TABLE backup_point")
-		must(t, err)
-		first := toNanos(firstNight)
-		second := toNanos(firstNight.Add(oneDay))
-		return w.insertAll("INSERT INTO unneeded_segment (target, library, segment, opened, at) VALUES %s",
-			[][]any{{"T1", "", "A", "", first}, {"T1", "", "B", "", first}, {"T1", "", "C", "", second}, {"T2", "", "X", "", first}})
-	}))
-	show("before the upgrade", "T1")
+	must(t, s.RecordBackupPoints(ctx, "T2", map[string][]recovery.BackupPoint{"QM01": {{At: firstNight, Segment: "X"}}}))
+	show("none yet", "T1")
 	add("QM01", recovery.BackupPoint{At: firstNight, Segment: "replaced"})
 	add("QM02", recovery.BackupPoint{At: firstNight, Segment: "F"})
 	add("QM01", recovery.BackupPoint{At: firstNight.Add(oneDay), Segment: "D"},
@@ -378,7 +357,6 @@ func TestLatestRuns(t *testing.T) {
 
 func TestCopies(t *testing.T) {
 	s, ctx := newScenario(t)
-	s.exec("DROP TABLE checksum")
 	for _, name := range []string{"QM1", "QM2"} {
 		for hours := range 3 {
 			at := s.clock.Now().Add(time.Duration(hours-1) * time.Hour)
@@ -387,6 +365,7 @@ func TestCopies(t *testing.T) {
 		run := ScheduledRun{Target: "at-" + name, Task: "log", Policy: "conservative/receivers", Run: "run-" + name, Holder: "h", TTL: time.Hour}
 		rec := testRecord(run.Run, s.clock.Now())
 		rec.Run.Outcome = Unfinished
+		rec.Run.User = "ann"
 		rec.Targets = []record.Target{{Name: run.Target, Policy: "conservative", Task: "receivers", Actions: []record.Action{{Outcome: sdk.Planned}}}, {Name: run.Target, Task: "idle"}}
 		must(t, s.BeginRun(ctx, rec))
 		lease := mustClaim(t, s.Ledger, run)
@@ -394,8 +373,8 @@ func TestCopies(t *testing.T) {
 		for i, kind := range []sdk.Kind{sdk.KindArchive, sdk.KindArchive, sdk.KindSaveDocument, sdk.KindDelete} {
 			must(t, s.RecordIntent(ctx, lease, []sdk.Action{{ID: "a", Kind: kind, Segment: segment, Fingerprint: "attached 1 detached 2"}}))
 			result := []sdk.Result{
-				{State: sdk.Failed, Store: "vault", Evidence: "in store vault, 1 bytes, SHA-256 failed"},
-				{State: sdk.Done, Store: "vault", Evidence: "in store vault, 7 bytes, SHA-256 of-" + name},
+				{State: sdk.Failed, Store: "vault", SHA256: "failed"},
+				{State: sdk.Done, Store: "vault", Evidence: "copied", SHA256: "of-" + name},
 				{State: sdk.Done, Store: "papers"},
 				{State: sdk.Unknown},
 			}[i]
@@ -415,7 +394,6 @@ func TestCopies(t *testing.T) {
 	}
 	s.show("provenance", provenance)
 	checksums := func() (any, error) { return s.Checksums(ctx, "QM1", []string{"A", "B", "A"}) }
-	s.show("checksums of 0.1.0", checksums)
 	for _, name := range []string{"QM2", "QM1"} {
 		s.do(func() error { return s.RecordChecksum(ctx, name, Checksum{Segment: "A", SHA256: "new-" + name}) })
 		s.show("after a copy of "+name, checksums)

@@ -42,7 +42,6 @@ func (s *scenario) do(step func() error) {
 	s.t.Helper()
 	for n := 1; s.faults != nil; n++ {
 		s.knownTables.Clear()
-		s.unmigrated.Clear()
 		s.faults.calls = 0
 		s.faults.failing = n
 		err := step()

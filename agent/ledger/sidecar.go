@@ -38,7 +38,7 @@ type Sidecar struct {
 	Holds []Hold   `json:"holds,omitempty"`
 	Notes []Note   `json:"notes,omitempty"`
 	Ended []string `json:"ended,omitempty"` // keys of lifted holds and ended notes, oldest first
-	// Endings describes the entries in Ended, by key. Version 0.1.0 does not write it.
+	// Endings describes the entries in Ended, by key. An entry that was added by hand has none.
 	Endings map[string]Ending `json:"endings,omitempty"`
 }
 

@@ -127,7 +127,6 @@ func TestRecoverabilityOf(t *testing.T) {
 			{Recovery: ready, Error: "x"},
 			{NoLog: true, ReportsRecovery: true, Error: "x"},
 			{Recovery: ready, Findings: list(about(finding.NoResponse, ""))},
-			{Plugin: "cfbackup", NoLog: true, Error: "x"}, // a record of 0.3.0
 			{Objects: []record.Object{{Recoverable: "yes"}, {Recoverable: "perhaps"}}},
 			{Objects: []record.Object{{Recoverable: "yes"}}, NoLog: true, Error: "x"},
 		},

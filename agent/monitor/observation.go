@@ -130,7 +130,7 @@ func (f Found) IsCheckedBy(name string) bool {
 	return slices.Contains(f.CheckedBy, Check{f.kind(), name})
 }
 
-// checksOf leaves out empty objects: old records have no digest, and store tasks no plugin.
+// checksOf leaves out empty objects: a store task has no digest and no plugin.
 func checksOf(kind string, objects ...string) []Check {
 	var checks []Check
 	for _, object := range objects {

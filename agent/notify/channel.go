@@ -252,7 +252,7 @@ func (c *channel) dueEvents(causes []fleet.Finding, remind time.Duration) ([]Eve
 	return events, changes
 }
 
-// keyOf does not escape markup, so that the keys which 0.3.0 has stored still match.
+// keyOf does not escape markup, because the keys in the ledger would no longer match.
 func keyOf(f fleet.Finding) ledger.NotifiedKey {
 	code := truncate(oneLine(string(f.Code)), maxExcerpt)
 	object := truncate(oneLine(f.Object), maxExcerpt)

@@ -114,7 +114,6 @@ const LossKind = " loss"
 func (r Record) Kind(t Target) string {
 	dryRun := r.IsDryRun(t)
 	c := r.Coverage(t)
-	// Ledgers of 0.2.0 have only this part.
 	kind := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.Run.Mode, r.Run.Outcome, dryRun, t.Succeeded(dryRun), t.Observed != "" && t.Error == "")
 	if t.PolicyFile != "" { // it may only share its name with a policy of the configuration
 		kind += " external"

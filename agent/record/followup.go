@@ -20,7 +20,7 @@ type FollowUp struct {
 // MakeUp is a scheduled apply that could not do its work.
 type MakeUp struct {
 	Due       time.Time `json:"due"`                // when it was to start
-	Scheduled time.Time `json:"scheduled,omitzero"` // the same without jitter or a blackout; 0.3.0 did not record it
+	Scheduled time.Time `json:"scheduled,omitzero"` // the same without jitter or a blackout
 	From      time.Time `json:"from"`               // it may be made up from then on
 }
 

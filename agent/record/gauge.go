@@ -34,7 +34,7 @@ func (t Target) DeclaredRecoverability() []sdk.Recoverability {
 }
 
 // ReportsOnRecovery reports whether the task counts for the recoverability of its target: it covers
-// the log, its plugin declares so, or the plugin has given an answer, as those of 0.3.0 do.
+// the log, its plugin declares so, or the plugin has given an answer without declaring so.
 func (t Target) ReportsOnRecovery() bool {
-	return t.ReportsRecovery || t.impliesReportsRecovery() || !t.HasNoLog() || len(t.DeclaredRecoverability()) > 0
+	return t.ReportsRecovery || !t.HasNoLog() || len(t.DeclaredRecoverability()) > 0
 }

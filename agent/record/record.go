@@ -73,7 +73,7 @@ type Run struct {
 	Finished string   `json:"finished"`       // end time, RFC 3339
 	Outcome  string   `json:"outcome"`        // planned, done, partial, failed, interrupted, skipped or unfinished
 	Host     string   `json:"host"`           // where the agent ran
-	User     string   `json:"user,omitempty"` // the account under which it ran; absent in records of 0.1.0
+	User     string   `json:"user,omitempty"` // the account under which it ran; absent if the agent could not start the run
 	Plugins  []Plugin `json:"plugins"`        // plugins and scripts that the run started
 	// Simulated lists the targets that are simulated.
 	Simulated []string `json:"simulated,omitempty"`

@@ -1,7 +1,6 @@
 package record
 
 import (
-	"encoding/json"
 	"slices"
 	"time"
 
@@ -81,46 +80,6 @@ type Watch struct {
 	// WasRetired is the At of a retirement that was cleared that way. The running queue manager
 	// may be a new one, which leaves the copies of the retired one to be pruned.
 	WasRetired time.Time `json:"was_retired,omitzero"`
-}
-
-// UnmarshalJSON also reads the disks of a watch of 0.2.0, which stays in the ledger until a later
-// version watches that target. Without them, a target with a full disk would be ok until then.
-func (w *Watch) UnmarshalJSON(data []byte) error {
-	type current Watch
-	var stored struct {
-		current
-		Disk            string     `json:"disk"`
-		Space           disk.Space `json:"space"`
-		SpaceError      string     `json:"space_error"`
-		DataDiskPercent int        `json:"data_disk_percent"`
-	}
-	if err := json.Unmarshal(data, &stored); err != nil {
-		return err
-	}
-	*w = Watch(stored.current)
-	if stored.Disk != "" || stored.SpaceError != "" {
-		w.Disks = append(w.Disks, disk.Disk{Name: stored.Disk, Space: stored.Space, Error: stored.SpaceError}.As(disk.Log))
-	}
-	if stored.DataDiskPercent > 0 {
-		w.Disks = append(w.Disks, disk.FromPercent(disk.Data, stored.DataDiskPercent))
-	}
-	return nil
-}
-
-// MembersSeenRunning returns SeenRunning. A watch of 0.2.0 has no such list, but it has checked
-// the active logs of each member that was running. Only a watch that succeeds adds the list, so
-// a group that 0.3.0 could not reach still lacks it.
-func (w Watch) MembersSeenRunning() []string {
-	if w.SeenRunning != nil || w.Platform != mq.ZOS {
-		return w.SeenRunning
-	}
-	var members []string
-	for _, s := range w.Checked {
-		if s.Code == finding.LogFull {
-			members = append(members, s.Object)
-		}
-	}
-	return members
 }
 
 // PastCheck says when a watch last checked a subject that later ones could not.

@@ -51,7 +51,7 @@ func describeEnding(e ledger.EndedEntry) string {
 		text += " was ended"
 	}
 	if e.By == "" {
-		return text + ", but not by whom: the file was edited, or written by mqhk 0.1.0"
+		return text + ", but not by whom: the file may have been edited"
 	}
 	return text + " by " + e.By + " at " + e.At.UTC().Format(time.RFC3339)
 }

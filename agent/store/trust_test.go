@@ -126,7 +126,7 @@ func TestForgeriesAreNotUsed(t *testing.T) {
 	}
 }
 
-// assertUntrusted checks the only copy. isProven means that it cannot pass for one of 0.1.0.
+// assertUntrusted checks the only copy. isProven means that it cannot pass for one from before the key.
 func assertUntrusted(t *testing.T, repo *Repository, isProven bool) {
 	t.Helper()
 	ctx := t.Context()

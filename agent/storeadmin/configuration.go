@@ -133,7 +133,7 @@ func (s Stores) ownVersions(ctx context.Context, target string, all []Configurat
 		if s.Ledger == nil {
 			return false
 		}
-		hasRun, err := s.Ledger.MayHaveRun(ctx, v.Run, time.Now()) // 0.1.0 recorded no checksums of documents
+		hasRun, err := s.Ledger.MayHaveRun(ctx, v.Run, time.Now()) // no checksum confirms a version after its store was renamed
 		return hasRun && err == nil
 	}
 	isOwn := map[string]bool{}

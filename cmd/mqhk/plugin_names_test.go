@@ -39,7 +39,7 @@ func TestAgentNamesNoPlugin(t *testing.T) {
 	agent := os.DirFS("../../agent")
 	positions := token.NewFileSet()
 	err := fs.WalkDir(agent, ".", func(path string, _ fs.DirEntry, err error) error {
-		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") || path == "record/version030.go" {
+		if err != nil || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
 			return err
 		}
 		source, err := fs.ReadFile(agent, path)

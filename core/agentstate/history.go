@@ -20,7 +20,7 @@ const (
 	PromisedPointKind = "promised-point" // one that is promised
 	ClockKind         = "clock"          // At is the agent's present time
 	ReleasedKind      = "released"       // At is [recovery.BackupHistory.ReleasedBefore]
-	// UnneededKind is from versions before 0.3.0: a run saw that no recovery needed the segment.
+	// UnneededKind says that no recovery needed the segment. Only a transcript can have such a row.
 	UnneededKind = "unneeded"
 )
 

@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// The tables are those of 0.3.0, which its plugins read and its transcripts contain.
+// The tables must not change, because existing plugins read them and transcripts contain them.
 func TestTablesOfPreviousRelease(t *testing.T) {
 	at := time.Date(2026, 5, 28, 2, 0, 0, 500, time.UTC)
 	checkTable(t, "ID,SINCE,UNTIL,LIBRARY,SEGMENT,REASON\n7,2026-05-28T02:00:00.0000005Z,,LIB,AMQA000001,\"case 1, 2\"\n",

@@ -208,7 +208,7 @@ func (q Query) IsOptional() bool {
 	switch q.Language {
 	case Zeroed, Space:
 		return true
-	case CTL: // the role for disaster recovery, which the example transcripts of 0.3.0 lack
+	case CTL: // the role for disaster recovery, which a transcript may lack
 		return strings.HasPrefix(q.Text, "dspmq ") && strings.HasSuffix(q.Text, " -o all")
 	case SQL:
 		service, _, _ := strings.Cut(q.Text, " ")

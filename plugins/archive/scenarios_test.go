@@ -133,7 +133,7 @@ func TestScenarioActions(t *testing.T) {
 }
 
 // min_age counts from when an extent stopped being needed, not from its modification
-// time. The history is that of 0.2.0, and its gap of six days does not count.
+// time. The gap of six days in the history does not count.
 func TestMinAgeIgnoresFileTime(t *testing.T) {
 	request := plantest.Bundled[0] // conservative
 	request.Retention.MinAge = 2 * day

@@ -55,7 +55,7 @@ func (f *Fleet) agentFindings(now time.Time) (findings []finding.Finding) {
 			findings = append(findings, finding.New(finding.ConfigInvalid, "deletions are suspended on %s: %s", a.Host, a.ConfigError).About(a.Host))
 		case len(left) > 0:
 			findings = append(findings, agentLost(a, ", and no other agent looks after "+listTargets(left)))
-		case a.State == ledger.AgentLost && a.Config.Targets == nil && !anyRunning: // 0.3.0 has not recorded its targets
+		case a.State == ledger.AgentLost && a.Config.Targets == nil && !anyRunning: // it had no targets, or their record is damaged
 			findings = append(findings, agentLost(a, ""))
 		case a.State == ledger.AgentLost:
 			findings = append(findings, agentLost(a, "").WithSeverity(finding.Warning))

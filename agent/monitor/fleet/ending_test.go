@@ -191,7 +191,7 @@ func TestNoAlarmLastsForEver(t *testing.T) {
 
 		s.apply(by("logs", failedDelete)) // in mode plan, nothing repeats the apply
 		s.apply(record.Target{Task: "named", Error: "refused"})
-		s.must(s.ledger.SetAlarm(s.Context(), ledger.Alarm{Command: "archive restore --for media", Target: "east"}, fs.ErrInvalid))
+		s.must(s.ledger.SetAlarm(s.Context(), ledger.Alarm{Command: ledger.RestoreCommand, Target: "east"}, fs.ErrInvalid))
 		s.must(s.ledger.SetAlarm(s.Context(), ledger.Alarm{Command: ledger.VerifyCommand, Code: finding.CopyDamaged, Target: "east", Store: "vault"}, fs.ErrInvalid))
 		stores := []monitor.Store{{Store: record.Store{Name: "vault"}}}
 		s.config.Stores = func(context.Context) []monitor.Store { return stores }

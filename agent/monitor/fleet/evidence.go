@@ -168,7 +168,7 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.Recoverability = runs.last.recoverable
 	t.Stores = runs.last.stores
 	t.ReportedWindow = runs.last.window
-	if runs.success.orZero().recoverable != monitor.NotAssessed { // a plugin of 0.3.0 declares it only by answering
+	if runs.success.orZero().recoverable != monitor.NotAssessed { // a plugin may answer without declaring it
 		t.ReportsRecovery = true
 	}
 	if newest.seq > runs.last.seq {

@@ -246,7 +246,7 @@ func (f *Fleet) readAuditLog(ctx context.Context) error {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.evaluated = time.Time{}
-	f.alarms = slices.DeleteFunc(alarms, func(a ledger.Alarm) bool { return a.Task != "" })
+	f.alarms = alarms
 	for _, v := range verifications {
 		if f.verifications[v.Target] == nil {
 			f.verifications[v.Target] = map[string]logged{}

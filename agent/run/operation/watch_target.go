@@ -169,7 +169,7 @@ func (e Env) SeenRunning(ctx context.Context, target mq.Target) []string {
 	if err != nil { // that must not end an alarm
 		return target.Members
 	}
-	return watch.MembersSeenRunning()
+	return watch.SeenRunning
 }
 
 // knownJournal returns what an earlier watch of the same day has found, or the zero value.
@@ -191,7 +191,7 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.At = now
 	watch.Standby = c.Standby
 	watch.SharesLog = c.SharesLog
-	seen := slices.Concat(watch.MembersSeenRunning(), c.RunningMembers)
+	seen := slices.Concat(watch.SeenRunning, c.RunningMembers)
 	slices.Sort(seen)
 	watch.SeenRunning = slices.Compact(seen)
 	watch.Checked = c.Checked

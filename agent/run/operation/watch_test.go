@@ -1,7 +1,6 @@
 package operation
 
 import (
-	"encoding/json"
 	"path/filepath"
 	"slices"
 	"testing"
@@ -76,20 +75,11 @@ func TestWatchKeepsWhatItCouldNotCheck(t *testing.T) {
 	}
 }
 
-func TestMembersOfOldWatchWereSeenRunning(t *testing.T) {
-	old := record.Watch{Platform: mq.ZOS, Checked: []finding.Subject{{Code: finding.LogFull, Object: "QM01"}, {Code: finding.QueueManagerNotRunning, Object: "QM02"}}}
-	if got := withCondition(old, observe.Condition{}, time.Now(), false).SeenRunning; !slices.Equal(got, []string{"QM01"}) {
-		t.Errorf("got %v", got)
-	}
-}
-
-func TestDisksOfOldWatchStayUntilMeasured(t *testing.T) {
-	var old record.Watch
-	if err := json.Unmarshal([]byte(`{"disk":"/log","space":{"bytes":200,"free_bytes":8},"data_disk_percent":97}`), &old); err != nil {
-		t.Fatal(err)
-	}
+func TestDisksStayUntilMeasured(t *testing.T) {
+	log := disk.Disk{Name: "/log", Space: disk.Space{Size: 200, Free: 8}}.As(disk.Log)
+	stored := record.Watch{Disks: disk.List{log, disk.FromPercent(disk.Data, 97)}}
 	unknown := disk.Disk{Error: disk.NotShown}
-	watch := withCondition(old, observe.Condition{Disks: disk.List{unknown.As(disk.Log), unknown.As(disk.Data)}}, time.Now(), false)
+	watch := withCondition(stored, observe.Condition{Disks: disk.List{unknown.As(disk.Log), unknown.As(disk.Data)}}, time.Now(), false)
 	if got := watch.Disks.Merge(); got.Of(disk.Log).Percent() != 96 || got.Of(disk.Data).Percent() != 97 || len(watch.Subjects()) > 0 {
 		t.Errorf("got %+v", watch)
 	}

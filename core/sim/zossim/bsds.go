@@ -58,7 +58,7 @@ type archiveLog struct {
 	logRange
 	Number int
 	Stamp  string // the date and time parts of the data set name; see archiveStamp
-	// OffloadLRSN is the time of the offload. It is 0 in an entry from CSQJU003 or mqhk 0.3.0.
+	// OffloadLRSN is the time of the offload. It is 0 in an entry from CSQJU003.
 	OffloadLRSN uint64 `json:",omitzero"`
 	// Names replaces the names that Number and Stamp give. Only CSQJU003 sets it.
 	Names logNames `json:",omitzero"`

@@ -39,7 +39,8 @@ type Message struct {
 	Method  string     `json:"method,omitzero"`
 	Request Request    `json:"request,omitzero"`
 	Action  sdk.Action `json:"action,omitzero"`
-	// AcceptsRanges allows the plugin to send Ranges. A plugin of 0.3.0 sends them only if it is set.
+	// AcceptsRanges allows the plugin to send Ranges. Plugins send them only if it is set, so the host
+	// must keep setting it.
 	AcceptsRanges bool `json:"accepts_ranges,omitzero"`
 
 	Progress *string   `json:"progress,omitzero"`

@@ -18,7 +18,7 @@ import (
 )
 
 // cmdForge implements the script command "forge PATTERN [encrypted]", which replaces the copy
-// whose manifest matches with one of the same size, as 0.1.0 would have written it. That is plain,
+// whose manifest matches with one of the same size, that is not authenticated. It is plain,
 // or encrypted to the public keys in the manifest.
 func cmdForge(ts *testscript.TestScript, _ bool, args []string) {
 	paths, _ := filepath.Glob(ts.MkAbs(args[0]) + ".json")

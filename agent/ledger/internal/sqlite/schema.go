@@ -20,7 +20,7 @@ const Version = 9
 //     from the audit log.
 //   - latest_run: the last run of each task with each kind of result.
 //   - used_store: the stores to which each target has archived.
-//   - checksum: the checksum of each copy. A ledger of 0.1.0 gets it on first use.
+//   - checksum: the checksum of each copy.
 //   - verified: the audit log row after which incremental verification continues.
 //   - open_intent: actions that were about to be performed and have no final outcome yet,
 //     derived from the audit log.
@@ -29,7 +29,8 @@ const Version = 9
 //   - scheduled_run: the state of each scheduled run.
 //   - backup_point: from where the backups of each time need the log.
 //   - known_segment: the damaged receivers, and where the log of each hold began.
-//   - unneeded_segment: what versions before 0.3.0 write instead.
+//   - unneeded_segment: always empty. It stays in both schemas because 0.4.0 deletes from it, and
+//     may share the ledger.
 //   - point: past positions in the log at which a restart or a media recovery would
 //     start.
 //   - sample, sample_day: recent and daily values of gauges, for forecasts and charts.
@@ -37,9 +38,9 @@ const Version = 9
 //   - notify_lock: which agent may currently send to a notification channel.
 //   - agent: the last heartbeat of each agent process.
 //   - agent_config: what the others need to know of its configuration. The first heartbeat adds it.
-//   - watch: the last watch of each target. A ledger of 0.1.0 gets it on first use.
-//   - log_location: where the log of each target really is. It is added in the same way.
-//   - console_excerpt: the position in each z/OS console log, and MQ's messages from it. Likewise.
+//   - watch: the last watch of each target.
+//   - log_location: where the log of each target really is.
+//   - console_excerpt: the position in each z/OS console log, and MQ's messages from it.
 const schema = `
 CREATE TABLE audit_log (
 	seq     INTEGER PRIMARY KEY,

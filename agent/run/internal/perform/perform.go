@@ -387,7 +387,8 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 // task can allow may be reconciled by any.
 //
 // A custom task runs beside the others, so no two of them may settle the same intent. It settles its
-// own, and the commands that version 0.3.0 has sent for it under a lease of the whole target.
+// own. A plugin also settles the commands that its task allows under a lease of the whole target,
+// which it had if it used to manage the log.
 func (p *Performer) canReconcile(ctx context.Context, intent ledger.OpenIntent) bool {
 	t := p.target
 	task := t.Task
