@@ -36,9 +36,9 @@ const commandStoreDoc = "Your own commands archive, verify and restore segments.
 // and are not included.
 func storeSchemas() map[string]schema.Schema {
 	compress := schema.Field{Name: "compress", Kind: schema.Bool, Default: true, Doc: "Compress copies with zstd. `zstd -dc` can read them."}
-	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second read from the log for archiving and routine checks (default unlimited)."}
+	rate := schema.Field{Name: "rate", Kind: schema.Size, Doc: "Maximum bytes per second, on average, read from the log for archiving and routine checks (default unlimited)."}
 	localRate := rate
-	localRate.Doc = "Maximum bytes per second read from the log for archiving and routine checks. On Linux, a local log is also read at low priority " +
+	localRate.Doc = "Maximum bytes per second, on average, read from the log for archiving and routine checks. On Linux, a local log is also read at low priority " +
 		"(default 100MiB for a log on this machine, else unlimited)."
 	library := schema.Field{
 		Name: "library",

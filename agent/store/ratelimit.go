@@ -23,11 +23,17 @@ const (
 )
 
 // newLimiter returns a limiter for the given rate, or nil if there is no limit.
+//
+// Nothing reads the log while a copy is synced and read back. The limiter saves up to half a
+// second of that time, and the next copy can be read that much faster. Otherwise every such
+// pause would be added to the time that the rate allows.
 func newLimiter(bytesPerSecond int64) *rate.Limiter {
 	if bytesPerSecond <= 0 {
 		return nil
 	}
-	return rate.NewLimiter(rate.Limit(bytesPerSecond), int(min(max(bytesPerSecond/16, minReadSize), maxReadSize)))
+	limiter := rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond/2, minReadSize)))
+	limiter.ReserveN(time.Now(), limiter.Burst()) // it has saved nothing yet
+	return limiter
 }
 
 // throttledReader limits the read rate and fails once its context is done.
@@ -45,7 +51,8 @@ func (r *throttledReader) Read(b []byte) (int, error) {
 	if r.limiter == nil {
 		return r.src.Read(b)
 	}
-	n, err := r.src.Read(b[:min(len(b), r.limiter.Burst())])
+	size := min(max(int(r.limiter.Limit()/16), minReadSize), maxReadSize)
+	n, err := r.src.Read(b[:min(len(b), size)])
 	// Limiter.WaitN is not used here, because it fails early if the wait would pass the
 	// context's deadline, and its error is then not the context's error.
 	if delay := r.limiter.ReserveN(time.Now(), n).Delay(); delay > 0 && err == nil {

@@ -13,7 +13,7 @@ import (
 )
 
 // Reading through a throttledReader takes about size/rate seconds, on the fake clock of
-// synctest. It may be slightly faster, because the limiter allows an initial burst.
+// synctest.
 func TestRateLimit(t *testing.T) {
 	for _, test := range []struct {
 		rate             int64 // bytes per second; 0 means no limit
@@ -64,6 +64,30 @@ func TestRateLimitContextDeadline(t *testing.T) {
 			t.Errorf("got %v after %s, want context.DeadlineExceeded after one minute", err, time.Since(start))
 		}
 	})
+}
+
+// While a copy is synced and read back, nothing reads the log. The next copy makes up for a short
+// pause, so that the rate is reached on average. A long pause allows only a short burst.
+func TestRateLimitMakesUpForPauses(t *testing.T) {
+	const extents, extentBytes, rate = 10, 100 << 20, 100 << 20
+	for pause, want := range map[time.Duration]time.Duration{
+		300 * time.Millisecond: extents * time.Second,
+		time.Minute:            extents * (time.Minute + time.Second/2),
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			limiter, start := newLimiter(rate), time.Now()
+			skip := readerFunc(func(b []byte) (int, error) { return len(b), nil })
+			for range extents {
+				time.Sleep(pause)
+				if _, err := io.CopyN(io.Discard, &throttledReader{ctx: t.Context(), src: skip, limiter: limiter}, extentBytes); err != nil {
+					t.Fatal(err)
+				}
+			}
+			if elapsed := time.Since(start).Round(10 * time.Millisecond); elapsed != want {
+				t.Errorf("with pauses of %s, it took %s, want %s", pause, elapsed, want)
+			}
+		})
+	}
 }
 
 // The limit applies to the sum of concurrent reads.

@@ -170,11 +170,12 @@ func archiveForever(logDir string) error {
 			return fmt.Errorf("only %d extents in %s: %w", len(names), logDir, err)
 		}
 		errs := make([]error, filledExtents)
-		var wg sync.WaitGroup
-		for i, name := range names[:filledExtents] {
-			wg.Go(func() { errs[i] = archiveOne(vault, name) })
+		for i := 0; i < filledExtents; i += 2 { // like an apply, two at a time
+			var wg sync.WaitGroup
+			wg.Go(func() { errs[i] = archiveOne(vault, names[i]) })
+			wg.Go(func() { errs[i+1] = archiveOne(vault, names[i+1]) })
+			wg.Wait()
 		}
-		wg.Wait()
 		if err := errors.Join(append(errs, os.RemoveAll(vaultDir))...); err != nil {
 			return err
 		}

@@ -2,7 +2,6 @@ package benchmarks
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"flag"
 	"fmt"
@@ -29,8 +28,6 @@ import (
 // the largest process and of all processes. docs/development/performance.md has the commands.
 
 var benchPercent = flag.Int("percent", 100, "size of the delete, store and restore benchmarks, in percent")
-
-var earlierBinary = flag.String("earlier", "", "the mqhk program with which BenchmarkAgainstEarlierVersion and BenchmarkGroup compare (default: this version)")
 
 // benchSite is a host with the queue manager QM1, on which mqhk runs as a process.
 type benchSite struct {
@@ -169,7 +166,7 @@ func BenchmarkDeleteThreeHundred(b *testing.B) {
 // BenchmarkRestoreGiB compares a whole restore of 64 extents with zstd -d, sha256sum and sync.
 func BenchmarkRestoreGiB(b *testing.B) {
 	s, count, vault := newBenchSite(b), testrun.Size(1, max(1, 64**benchPercent/100)), filepath.Join(b.TempDir(), "vault")
-	s.createForArchiving(count, vault)
+	s.createForArchiving(count, directoryStore(vault))
 	s.mqhk("run --policy unlimited --apply")
 	s.measure(func() map[string]float64 {
 		s.requireExtents(1)
@@ -186,8 +183,8 @@ func BenchmarkRestoreGiB(b *testing.B) {
 }
 
 // createForArchiving starts again with a log of which an apply archives and deletes count extents.
-func (s *benchSite) createForArchiving(count int, vault string) {
-	s.create(fakemq.Manager{Bytes: extentBytes, Current: count, Restart: count}, directoryStore(vault))
+func (s *benchSite) createForArchiving(count int, storeSettings string) {
+	s.create(fakemq.Manager{Bytes: extentBytes, Current: count, Restart: count}, storeSettings)
 	rng := rand.New(rand.NewPCG(1, 2))
 	var content []byte
 	for len(content) < extentBytes+count {
@@ -199,28 +196,32 @@ func (s *benchSite) createForArchiving(count int, vault string) {
 	s.mqhk("run --policy unlimited")
 }
 
-// BenchmarkAgainstEarlierVersion compares a whole apply that archives 32 extents, and their restore,
-// with those of the program that -earlier names. The two take turns.
-func BenchmarkAgainstEarlierVersion(b *testing.B) {
-	s, count := newBenchSite(b), testrun.Size(1, max(1, 32**benchPercent/100))
-	current := s.binary
-	archiveAndRestore := func(binary string) (archive, restore measurement) {
-		s.binary = binary
-		s.createForArchiving(count, filepath.Join(b.TempDir(), "vault"))
+// BenchmarkArchiveRate measures whether a whole apply that archives 1 GiB reaches the store's
+// rate. Each ratio compares the apply with the slower of two times: that of the same apply without
+// a limit, and the time that the rate allows.
+//
+// "default-ratio" is for the default rate. "spare-ratio" is for a rate that is a quarter higher than
+// this machine reaches, so that the limit should not matter.
+func BenchmarkArchiveRate(b *testing.B) {
+	s, count := newBenchSite(b), testrun.Size(1, max(1, 64**benchPercent/100))
+	total := float64(count * extentBytes)
+	archive := func(rate float64) (seconds float64) {
+		vault := filepath.Join(b.TempDir(), "vault")
+		s.createForArchiving(count, fmt.Sprintf("%s\nrate = \"%.0fKiB\"", directoryStore(vault), rate/1024))
 		s.run("sync", "-f", ".")
-		archive = s.mqhk("run --policy unlimited --apply")
+		apply := s.mqhk("run --policy unlimited --apply")
 		s.requireExtents(1)
-		restore = s.mqhk("archive restore QM1 --needed")
-		s.requireExtents(count + 1)
-		return archive, restore
+		return apply.wall
 	}
 	s.measure(func() map[string]float64 {
-		earlierArchive, earlierRestore := archiveAndRestore(cmp.Or(*earlierBinary, current))
-		archive, restore := archiveAndRestore(current)
-		return map[string]float64{
-			"archive-ratio": archive.wall / earlierArchive.wall, "archive-s": archive.wall,
-			"restore-ratio": restore.wall / earlierRestore.wall, "restore-s": restore.wall,
+		unlimited := archive(1 << 40)
+		metrics := map[string]float64{"unlimited-s": unlimited}
+		for name, rate := range map[string]float64{"default": 100 << 20, "spare": 1.25 * total / unlimited} {
+			limited := archive(rate)
+			metrics[name+"-s"] = limited
+			metrics[name+"-ratio"] = limited / max(unlimited, total/rate)
 		}
+		return metrics
 	})
 }
 

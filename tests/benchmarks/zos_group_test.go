@@ -23,14 +23,13 @@ import (
 // BenchmarkGroup measures "mqhk plan" for the largest possible z/OS queue-sharing group:
 // 32 members (queue managers), 63 structures and 90 days of history. It plans the three
 // tasks of a bundled policy from a transcript, with the real binary and its plugins. The
-// goal is half the time of version 0.2.0, and less than 300 MB.
+// goal is less than 300 MB.
 //
 // A member writes its log in two copies, each of which has 50 archive logs or the default
 // maximum of 500 (MAXARCH). The history consists of earlier measurements of the group's
 // data sets. It is either in the transcript (one measurement per data set and run) or in
 // the ledger (five measurements per data set for each hourly run). The metrics are:
 //   - wall-s and cpu-s for all processes together; cpu-s depends less on other load
-//   - wall/earlier and cpu/earlier, the ratios to the program of -earlier, which plans in turn
 //   - process-MB, the peak resident memory of a single process
 //   - all-MB, the peak for all processes together, with shared memory counted once
 func BenchmarkGroup(b *testing.B) {
@@ -53,7 +52,7 @@ func BenchmarkGroup(b *testing.B) {
 func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 	b.Helper()
 	config, transcriptSize := writeGroupConfig(b, g)
-	plan := func(binary string, watch func(pid int) func()) measurement {
+	plan := func(watch func(pid int) func()) measurement {
 		command := exec.Command(binary, "plan", "--config", config, "--state", stateDir, "--policy", "conservative", "--fail-on", "never", "--verbose")
 		var stdout, stderr bytes.Buffer
 		command.Stdout, command.Stderr = &stdout, &stderr
@@ -76,22 +75,13 @@ func measureGroup(b *testing.B, binary string, g zos.Group, stateDir string) {
 		return measurement{wall: elapsed.Seconds(), cpu: (command.ProcessState.UserTime() + command.ProcessState.SystemTime()).Seconds()}
 	}
 	var peak memoryUsage
-	plan(binary, func(pid int) func() { return watchMemory(pid, 10*time.Millisecond, &peak) }) // measure memory in a separate run, because sampling takes time
+	plan(func(pid int) func() { return watchMemory(pid, 10*time.Millisecond, &peak) }) // measure memory in a separate run, because sampling takes time
 	noWatch := func(int) func() { return func() {} }
-	var wall, cpu, earlierWall, earlierCPU float64
+	var wall, cpu float64
 	for b.Loop() {
-		used := plan(binary, noWatch)
+		used := plan(noWatch)
 		wall += used.wall
 		cpu += used.cpu
-		if *earlierBinary != "" {
-			used = plan(*earlierBinary, noWatch)
-			earlierWall += used.wall
-			earlierCPU += used.cpu
-		}
-	}
-	if *earlierBinary != "" {
-		b.ReportMetric(wall/earlierWall, "wall/earlier")
-		b.ReportMetric(cpu/earlierCPU, "cpu/earlier")
 	}
 	b.ReportMetric(float64(transcriptSize)/1e6, "transcript-MB")
 	b.ReportMetric(wall/float64(b.N), "wall-s")
