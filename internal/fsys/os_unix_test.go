@@ -1,16 +1,16 @@
 //go:build unix && !aix
 
-package fsys
+package fsys_test
 
 import (
 	"errors"
 	"io/fs"
 	"net"
 	"os"
-	"path/filepath"
 	"syscall"
 	"testing"
 
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -18,26 +18,29 @@ import (
 // symbolic links only for reading.
 func TestOnlyRegularFilesAreOpened(t *testing.T) {
 	root := t.TempDir()
-	d := Dir(root)
-	must(t, os.WriteFile(filepath.Join(root, "file"), []byte("content"), 0o600))
-	must(t, syscall.Mkfifo(filepath.Join(root, "pipe"), 0o600))
-	must(t, os.Mkdir(filepath.Join(root, "folder"), 0o700))
-	must(t, os.Symlink("file", filepath.Join(root, "link")))
-	must(t, os.Symlink("none", filepath.Join(root, "dangling")))
+	d := fsys.Dir(root)
 	t.Chdir(root) // socket paths have a short length limit
 	socket, err := (&net.ListenConfig{}).Listen(t.Context(), "unix", "socket")
-	must(t, err)
+	err = errors.Join(err,
+		os.WriteFile("file", []byte("content"), 0o600),
+		syscall.Mkfifo("pipe", 0o600),
+		os.Mkdir("folder", 0o700),
+		os.Symlink("file", "link"),
+		os.Symlink("none", "dangling"))
+	if err != nil {
+		t.Fatal(err)
+	}
 	defer socket.Close()
 	for name, c := range map[string]struct{ read, write error }{
-		"file": {}, "pipe": {ErrNotRegular, ErrNotRegular}, "folder": {ErrNotRegular, ErrNotRegular},
-		"socket": {ErrNotRegular, ErrNotRegular},
-		"link":   {nil, ErrNotRegular}, "dangling": {fs.ErrNotExist, ErrNotRegular},
+		"file": {}, "pipe": {fsys.ErrNotRegular, fsys.ErrNotRegular}, "folder": {fsys.ErrNotRegular, fsys.ErrNotRegular},
+		"socket": {fsys.ErrNotRegular, fsys.ErrNotRegular},
+		"link":   {nil, fsys.ErrNotRegular}, "dangling": {fs.ErrNotExist, fsys.ErrNotRegular},
 	} {
 		done := make(chan struct{})
 		go func() {
 			defer close(done)
 			for _, try := range []struct {
-				open func(string) (File, error)
+				open func(string) (fsys.File, error)
 				want error
 			}{{d.Open, c.read}, {d.OpenWrite, c.write}} {
 				f, err := try.open(name)

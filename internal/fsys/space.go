@@ -7,6 +7,11 @@ import (
 	"path/filepath"
 )
 
+// DiskSpace returns the size and the free space, in bytes, of the file system that contains path.
+// Blocks that are reserved for root are excluded, and on Windows the user's quota is the limit.
+// It is a variable so that tests can hide how full the developer's disk is.
+var DiskSpace = diskSpace
+
 // NearestExisting returns path or, if it does not exist yet, its nearest ancestor that does.
 func NearestExisting(path string) string {
 	for {

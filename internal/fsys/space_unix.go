@@ -4,9 +4,7 @@ package fsys
 
 import "golang.org/x/sys/unix"
 
-// DiskSpace returns the size and the free space, in bytes, of the file system
-// that contains path. Blocks reserved for root are excluded.
-func DiskSpace(path string) (size, free uint64, err error) {
+func diskSpace(path string) (size, free uint64, err error) {
 	var stat unix.Statfs_t
 	if err := unix.Statfs(path, &stat); err != nil {
 		return 0, 0, err

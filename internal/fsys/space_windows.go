@@ -10,9 +10,7 @@ import (
 	"github.com/mqhk/mqhk/internal/acl"
 )
 
-// DiskSpace returns the size and the free space, in bytes, of the volume that
-// contains path, limited by the user's quota.
-func DiskSpace(path string) (size, free uint64, err error) {
+func diskSpace(path string) (size, free uint64, err error) {
 	if info, err := os.Stat(path); err == nil && !info.IsDir() { // Windows measures only directories
 		path = filepath.Dir(path)
 	}

@@ -44,7 +44,6 @@ func TestApplyOnFullDisk(t *testing.T) {
 		{"estate", "least", 48 << 10, "no space left on device"},
 	} {
 		t.Run(fmt.Sprintf("%s %dKiB", test.dir, test.free>>10), func(t *testing.T) {
-			t.Parallel()
 			ct := newCrashTest(&harness.Site{T: t, Home: t.TempDir(), Policy: test.policy})
 			ct.mountTmpfs(test.dir)
 			ct.Populate(1 /* hours */)
@@ -73,7 +72,6 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 	testrun.Integration(t)
 	for _, afterCrash := range []bool{false, true} {
 		t.Run(fmt.Sprint("afterCrash=", afterCrash), func(t *testing.T) {
-			t.Parallel()
 			ct := newFixtureWithTmpfs(t, "state")
 			ct.Run(ct.ApplyArgs()...)
 			dir := ct.Path("state", service.LedgerDirName)
@@ -115,7 +113,6 @@ func TestEmergencyCommandsOnFullStateDisk(t *testing.T) {
 // a copy of the state directory on another disk. The copy has the holds and the earlier runs.
 func TestApplyWithCopyOfFullStateDirectory(t *testing.T) {
 	testrun.Integration(t)
-	t.Parallel()
 	ct := newFixtureWithTmpfs(t, "state")
 	ct.Run("run", "--policy", ct.Policy)
 	ct.Run("hold", "ORDERS", "--segment", "AMQA000001", "--reason", "case 4711")
@@ -135,7 +132,6 @@ func TestApplyWithCopyOfFullStateDirectory(t *testing.T) {
 // status" reports the problem until space is freed.
 func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
 	testrun.Integration(t)
-	t.Parallel()
 	ct := newFixtureWithTmpfs(t, "state")
 	statusArgs := []string{"status", "--fail-on", "critical"}
 	ct.Run(ct.ApplyArgs()...)
@@ -150,7 +146,6 @@ func TestStatusReportsNearlyFullStateDisk(t *testing.T) {
 // succeeds.
 func TestStatusReportsFullStore(t *testing.T) {
 	testrun.Integration(t)
-	t.Parallel()
 	ct := newFixtureWithTmpfs(t, "vault")
 	statusArgs := []string{"status", "--max-age", "26h", "--fail-on", "critical"}
 	ct.fillDisk("vault", 0)
@@ -190,7 +185,8 @@ func (ct *crashTest) mountTmpfs(dir string) {
 }
 
 // fillDisk writes the file "filler" to dir, so that only freeBytes remain free on its
-// file system.
+// file system. The test must not be parallel. While another test starts a process, that process
+// briefly holds this test's files open, so the space of a deleted file could come back later.
 func (ct *crashTest) fillDisk(dir string, freeBytes int64) {
 	ct.T.Helper()
 	var stat syscall.Statfs_t
