@@ -4,7 +4,6 @@ version: "2"
 
 run:
   timeout: 30m
-  build-tags: [integration]
 
 linters:
   default: none

@@ -1,4 +1,4 @@
-# Runs each step of .ci/nightly as a job of its own.
+# Runs each step of .ci/nightly as a job of its own. The workflow "Release" calls it for .ci/release.
 name: Nightly
 
 on:
@@ -9,9 +9,18 @@ on:
       seed:
         description: MQHK_SEED of a run to repeat; empty for a new seed
         type: string
+  workflow_call:
+    inputs:
+      script:
+        description: the script whose steps are run
+        type: string
+        required: true
 
 permissions:
   contents: read
+
+env:
+  SCRIPT: ${{ inputs.script || '.ci/nightly' }}
 
 jobs:
   list:
@@ -26,10 +35,10 @@ jobs:
       - id: list
         shell: bash
         run: |
-          names="$(bash .ci/nightly --list | jq -Rnc '[inputs]')"
+          names="$(bash "$SCRIPT" --list | jq -Rnc '[inputs]')"
           echo "names=$names" >>"$GITHUB_OUTPUT"
 
-  nightly:
+  step:
     needs: list
     strategy:
       fail-fast: false
@@ -53,11 +62,11 @@ jobs:
           path: |
             /go/pkg/mod
             ~/.cache/go-build
-      - uses: mamba-org/setup-micromamba@v2 # installs the release tools
+      - uses: mamba-org/setup-micromamba@v2 # installs SeaweedFS and the release tools
         with:
           init-shell: none
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
-      - run: bash .ci/nightly tools "$STEP"
+      - run: bash "$SCRIPT" tools "$STEP"
       - if: failure()
         uses: actions/upload-artifact@v4
         with:

@@ -12,8 +12,13 @@ jobs:
   ci:
     uses: ./.github/workflows/ci.yml
 
+  checks:
+    uses: ./.github/workflows/nightly.yml
+    with:
+      script: .ci/release
+
   release:
-    needs: ci
+    needs: [ci, checks]
     runs-on: ubuntu-24.04
     timeout-minutes: 90
     permissions:

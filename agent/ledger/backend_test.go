@@ -17,7 +17,6 @@ const serverURLEnv = "MQHK_LEDGER_TEST_SERVER"
 
 var serverURL = os.Getenv(serverURLEnv)
 
-// postgreSQLRun is separate from -run, with which CI leaves out the tests that have passed on SQLite.
 var postgreSQLRun = flag.String("postgresql.run", "", "`regexp` for the tests that TestPostgreSQL runs; default all")
 
 // TestPostgreSQL runs all tests of this package again, with mustOpen using PostgreSQL. To
@@ -26,9 +25,7 @@ func TestPostgreSQL(t *testing.T) {
 	sqliteOnly(t)
 	t.Parallel()
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run="+*postgreSQLRun)
-	for _, name := range []string{"test.short", "test.timeout"} {
-		cmd.Args = append(cmd.Args, "-"+name+"="+flag.Lookup(name).Value.String())
-	}
+	cmd.Args = append(cmd.Args, "-test.timeout="+flag.Lookup("test.timeout").Value.String())
 	// Each case of these creates a schema, and has no SQL that the other tests lack.
 	cmd.Args = append(cmd.Args, "-test.skip="+testrun.Pick("HeadAfterCrash|DamagedHeadFile|CustomHeadPath|Validation|TamperedRow|SampledMetrics|SampleRetention|TamperedHead|VerifyIncrementally|ClockJump|CannotFill|SidecarContent", ""))
 	cmd.Env = append(os.Environ(), serverURLEnv+"="+pgtest.Start(t).URL)

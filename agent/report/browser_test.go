@@ -1,5 +1,3 @@
-//go:build integration
-
 package report
 
 import (
@@ -12,10 +10,12 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/internal/testutil/browser"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // The tab fails the test if the page loads another file or violates its security policy.
 func TestBrowser(t *testing.T) {
+	testrun.Integration(t)
 	file := filepath.Join(t.TempDir(), "report.html")
 	b := browser.Start(t, "file://"+file)
 	open := func(rec record.Record) {

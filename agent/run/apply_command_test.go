@@ -87,7 +87,7 @@ func (s *journalFixture) fakeWaits() *[]time.Duration {
 // Most tests of commands send changeReceiver, which attaches a new journal receiver, so
 // the number of new receivers shows how often it was sent.
 func TestCommandOutcomeFollowsConfirmation(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	result := func(state sdk.State) (sdk.Result, error) {
 		return sdk.Result{State: state, PollAfter: 5 * time.Second, Evidence: "it is " + string(state)}, nil
 	}

@@ -110,7 +110,7 @@ func TestCancellationStopsAfterBatch(t *testing.T) {
 // After a lost connection, the command may still delete the extents that exist. Their
 // outcome is unknown until the next run.
 func TestBatchWithLostConnection(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for name, test := range map[string]struct {
 		result connect.ExecResult
 		err    error

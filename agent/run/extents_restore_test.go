@@ -215,7 +215,7 @@ func TestCorruptExtentCopyIsNotRestored(t *testing.T) {
 // A restore writes to the log directory only if the queue manager is running on this host
 // or has ended. Otherwise it does not even delete temporary files.
 func TestExtentRestoreRequiresLocalQueueManager(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderMediaPoint())
 	fixture.apply("fast-startup")
 	tempFile := filepath.Join(fixture.logDir, ".mqhk-restore-"+mq.ExtentName(113))

@@ -166,7 +166,7 @@ func newOneExtentFixture(t *testing.T, management string, hasCopy bool) *extentF
 
 // A check that could not run has not passed, whatever the kind of its error.
 func TestFailedCallIsNoSuccess(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	applies := func(s *extentFixture) bool { return applyOutcome(s.apply("fast-startup")) == Done }
 	removes := func(s *extentFixture) bool {
 		return applies(s) || len(s.extentNumbers()) < 2 || len(s.manager().SetLogs) > 0
@@ -234,7 +234,7 @@ func TestFailedCallIsNoSuccess(t *testing.T) {
 // A recovery reads the extent and not its copy, so an extent that cannot be read is damaged.
 // Without a connection, nothing is known about it.
 func TestFailedComparisonOfNeededExtent(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for call, want := range map[string]finding.Code{
 		"open extent":  finding.SegmentDamaged,
 		"read extent":  finding.SegmentDamaged,
@@ -275,7 +275,7 @@ func (s *extentFixture) breakTable(name string) {
 }
 
 func TestLedgerFailsDuringApply(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for op, tables := range map[string][]string{
 		opOpen: {"log_location", "recovery_point", "open_intent", "audit_log", "lease"},
 		opSync: {"recovery_point", "open_intent", "run"},

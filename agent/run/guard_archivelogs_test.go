@@ -62,7 +62,7 @@ func (g *groupFixture) takeNewerBackups() {
 // the backup of a member's page sets, and the "structure point" for that of a coupling
 // facility structure.
 func TestGuardChecksArchiveLogs(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	conservative := recovery.RetentionRule{Strategy: recovery.Conservative}
 	for _, test := range []struct {
 		name, policy string
@@ -235,7 +235,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 
 // The observer overlooks the holds here, because it reads another ledger than the run does.
 func TestSecondOpinionKeepsHeldArchiveLogs(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for on, isRefused := range map[string]bool{"QSG1": true, "QM01": true, "QMBK": false} {
 		fixture := newGroupFixture(t, 0)
 		name := fixture.archiveLog("QM01", logCopy1, 1)

@@ -21,7 +21,7 @@ import (
 // A change to the queue manager between planning and the first delete, or during the
 // deletes, stops the run as soon as the agent observes the queue manager again.
 func TestExtentDeletesStopOnChange(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	change := func(f func(*fakemq.Manager)) func(*extentFixture) {
 		return func(fixture *extentFixture) { fixture.changeManager(f) }
 	}

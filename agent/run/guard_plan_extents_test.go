@@ -174,7 +174,7 @@ var badExtentPlans = []badExtentPlan{
 // is not allowed or is malformed, and GuardRefused that the deletion guard objects to a
 // segment.
 func TestHostileArchivePluginIsBlocked(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	fixture := newExtentFixture(t, managerWithOlderRestartPoint())
 	fixture.checkBlocked(t, "unsaved", badExtentPlans)
 	fixture.plugin = archiveAdapter{archive.Plugin{Version: "1"}}

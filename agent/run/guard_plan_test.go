@@ -64,7 +64,7 @@ func asCommand(text string) func(int, sdk.Action) sdk.Action {
 // Whatever a plugin plans, it cannot remove what the policy retains, and the run reports
 // why.
 func TestHostilePluginIsBlocked(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	asDelete := func(_ int, a sdk.Action) sdk.Action { a.Kind = sdk.KindDelete; return a }
 	tests := []badPlan{
 		{"delete of every receiver", finding.GuardRefused, "must be retained", func(_ context.Context, p *sdk.Plan, _ mq.Querier) { actOnEveryReceiver(p, asDelete) }},

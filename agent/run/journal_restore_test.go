@@ -211,7 +211,7 @@ func countVerdicts(t record.Target, verdict, reason string) int {
 // Restored receivers are held, together with all newer ones, until the queue manager next
 // starts. After that they are deleted again and can be restored again.
 func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	fixture, _, _ := newStoreOnlyFixture(t)
 	fixture.crashAndRestore()
 	// Leave a unit of work in doubt, so that recovery keeps requiring old receivers.
@@ -271,7 +271,7 @@ func (s *journalFixture) crashAndRestore() {
 // If a required copy is missing or corrupt, the finding is critical and nothing is
 // deleted until the copy is repaired.
 func TestLostCopyBlocksDeletion(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for _, loss := range []string{"the file is gone", "a byte is changed"} {
 		t.Run(loss, func(t *testing.T) {
 			fixture, deleted, storeDir := newStoreOnlyFixture(t)

@@ -229,7 +229,7 @@ func TestClockSetBackAfterArchiving(t *testing.T) {
 // identifies a receiver. When MQ's messages stop naming the receiver of a recovery point,
 // mqhk must find that receiver from what an earlier run recorded.
 func TestClockSetBackBeforeOldestReceiver(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	fixture := newJournalFixture(t, 6)
 	fixture.withOpenEstate(func(e *sim.Estate) {
 		_, err := e.InjectFault(t.Context(), "ORDERS", "clock-back", "12h")

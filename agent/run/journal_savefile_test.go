@@ -66,7 +66,7 @@ func (s *journalFixture) wantSaveFiles(when string, want int) {
 }
 
 func TestApplyDeletesLeftoverSaveFile(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for _, name := range []string{
 		"apply cut CRTSAVF", "apply cut SAVOBJ", "apply cut DLTF", "apply killed SAVOBJ",
 		"restore cut CRTSAVF", "restore cut RSTOBJ", "restore cut DLTF", "restore killed RSTOBJ",

@@ -305,7 +305,7 @@ func TestFailingPluginIsNotRestarted(t *testing.T) {
 // The run's deadline is passed to its plugins. Here the plugin notices the deadline
 // before the agent does and returns an incomplete plan, which must not be accepted.
 func TestDeadlineIsPassedToPlugin(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	opts := transcriptOptions(t, onePolicy, newFakeStarter())
 	opts.Plugins = newProcessStarter("hangs")
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Second)

@@ -94,7 +94,7 @@ func TestQueuedJobIsCanceled(t *testing.T) {
 
 // After its commands, a task observes again. A finding is resolved only if that look was complete.
 func TestMissingDataResolvesNothing(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for _, code := range []finding.Code{finding.CheckSkipped, finding.NoResponse, finding.NotChecked, finding.ResponseInvalid} {
 		fixture := newGroupFixture(t, 0)
 		next := sdk.Plan{
@@ -200,7 +200,7 @@ func TestCleanUpWaitsForBackup(t *testing.T) {
 
 // Other targets can keep a run busy for hours, even if the group has no clean-up.
 func TestBackupLeaseEndsWithItsTask(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	t.Parallel()
 	fixture := newGroupFixture(t, 0)
 	for _, mode := range []connect.Mode{connect.Plan, connect.Apply} {

@@ -18,7 +18,7 @@ import (
 
 // In each case, one step of an apply takes more than five minutes, and then succeeds.
 func TestStall(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for step, want := range map[string]string{
 		"slow copy":         "",
 		"save":              "",

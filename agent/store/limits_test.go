@@ -62,7 +62,7 @@ func (endlessReader) Read(b []byte) (int, error) { return len(b), nil }
 
 // What a caller can collect from a listing is bounded, and includes the usual manifests.
 func TestListingIsBounded(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	encoded := func(change func(*Manifest)) func(Manifest) io.Reader {
 		return func(m Manifest) io.Reader {
 			if m.Segment != "S0000039.LOG" {

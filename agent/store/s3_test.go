@@ -1,5 +1,3 @@
-//go:build integration
-
 package store_test
 
 import (
@@ -10,11 +8,13 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/store/s3store"
 	"github.com/mqhk/mqhk/internal/testutil/s3test"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // TestS3Conformance runs the tests of this package on a real S3 server. Package s3store
 // tests what is specific to S3.
 func TestS3Conformance(t *testing.T) {
+	testrun.Integration(t)
 	server := s3test.Start(t)
 	stores := 0
 	inBucket := func(t *testing.T, config *store.Config) {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package web
 
 import (
@@ -13,9 +11,11 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/browser"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 func TestBrowserUntrustedText(t *testing.T) {
+	testrun.Integration(t)
 	const (
 		markup  = `"'><img src=x onerror=alert(1)></title><script>alert(2)</script>`
 		hostile = markup + "\x1b[2J\u202e"

@@ -101,7 +101,7 @@ var groupCmpOptions = []cmp.Option{
 // A job's output yields the same data as direct responses, both for a small group and for
 // one that needs several jobs.
 func TestJobCollectsSameData(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for _, size := range []struct{ members, structures int }{{2, 2}, {5, 63}} {
 		g := testGroup(size.members, size.structures)
 		s, direct := newFakeSystem(t, g)
@@ -245,7 +245,7 @@ const plainUsage = "MQSC QSG1: DISPLAY USAGE CMDSCOPE(*)"
 // report the failed query, as a finding or as unanswered, and must not mistake the
 // missing response for data.
 func TestFailedStepIsReported(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	g := testGroup(2, 2)
 	o := optionsFor(t, g)
 	healthy, _ := newFakeSystem(t, g)

@@ -21,7 +21,7 @@ import (
 // Closing and reopening the estate every hour must give the same result as advancing a
 // whole day at once.
 func TestAdvanceIsIndependentOfStepCount(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	queries := []mq.Query{
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_RECEIVER_INFO"},
 		{Language: mq.SQL, QueueManager: "ORDERS", Text: "QSYS2.JOURNAL_INFO"},

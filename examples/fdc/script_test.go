@@ -13,7 +13,7 @@ import (
 // TestScripts builds mqhk and the plugin, and runs the scripts in testdata/script. They
 // record the plugin in the lock file, then plan and apply on a simulated queue manager.
 func TestScripts(t *testing.T) {
-	if testing.Short() || runtime.GOOS == "windows" {
+	if runtime.GOOS == "windows" {
 		t.Skip("builds mqhk and runs it from a Unix shell")
 	}
 	binDir := t.TempDir()

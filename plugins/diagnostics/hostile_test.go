@@ -190,7 +190,7 @@ func TestFloodIsBounded(t *testing.T) {
 }
 
 func TestFloodOfRecordsHidesNoProbe(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	var many []fdc.Probe
 	for i := range fdc.MaxProbes - 1 {
 		many = append(many, fdc.Probe{Header: fdc.Header{Probe: fmt.Sprintf("AA%06d", i)}, Records: 1})

@@ -10,7 +10,6 @@ import (
 	"log/slog"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -19,6 +18,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/program"
 	"github.com/mqhk/mqhk/plugins/script"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -307,12 +307,7 @@ func TestQueueManagerThatIsNotRunning(t *testing.T) {
 
 // A script that speaks to the channel itself can neither stop the plugin nor keep it waiting.
 func TestHostilePeer(t *testing.T) {
-	if testing.Short() {
-		t.Skip("takes most of a minute with the race detector")
-	}
-	if _, err := exec.LookPath("perl"); err != nil {
-		t.Skip("needs perl")
-	}
+	program.Require(t, "perl")
 	h := maps.Clone(multiplatforms)
 	h["DISPLAY QLOCAL(*)"] = strings.Repeat(queueA, 10_000)
 	got := run(t, newRequest(t, mq.Multiplatforms, `perl -MSocket -e '

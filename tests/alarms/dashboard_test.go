@@ -1,5 +1,3 @@
-//go:build integration
-
 package alarms
 
 import (
@@ -103,6 +101,7 @@ policy "yearly" {
 `
 
 func TestAgentWithBrowser(t *testing.T) {
+	testrun.Integration(t)
 	inst := newInstallation(t)
 	policy := fmt.Sprintf(yearlyPolicy, (time.Now().Month()+5)%12+1)
 	if err := os.WriteFile(filepath.Join(inst.dir, "mqhk.d", "policy.hcl"), []byte(policy), 0o600); err != nil {

@@ -7,5 +7,5 @@
 //
 // To read the messages:
 //
-//	go test -tags integration ./tests/alarms -v -run Faults
+//	MQHK_INTEGRATION=1 go test ./tests/alarms -v -run Faults
 package alarms

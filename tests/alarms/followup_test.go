@@ -74,7 +74,7 @@ func (s *storeTaskSite) followUpOutage(at time.Time, isBusy bool, agents ...*dae
 }
 
 func TestTwoAgentsFollowUpOnce(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	t.Parallel()
 	s := &storeTaskSite{T: t, dir: t.TempDir()}
 	s.mqhk("sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")

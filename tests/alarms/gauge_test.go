@@ -1,4 +1,4 @@
-//go:build integration && unix
+//go:build unix
 
 package alarms
 
@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 const backlogPolicy = `
@@ -39,6 +41,7 @@ policy "site" {
 // A third-party plugin gets what the built-in ones have: a chart, metrics, a history, a say in
 // whether the target is recoverable, and a part in the promise backed-up.
 func TestThirdPartyPluginIsMonitored(t *testing.T) {
+	testrun.Integration(t)
 	inst := newInstallation(t)
 	write := func(name string, content []byte) {
 		path := filepath.Join(inst.dir, name)

@@ -1,5 +1,3 @@
-//go:build integration
-
 package alarms
 
 import (
@@ -37,9 +35,7 @@ scrape_configs: [{job_name: mqhk, static_configs: [{targets: [%q]}]}]
 // A filling disk on a simulated target reaches a receiver, through the agent's metrics, the
 // shipped rules, and a real Prometheus and Alertmanager.
 func TestAlertReachesReceiver(t *testing.T) {
-	if !testrun.Nightly() {
-		t.Skip("only the nightly run installs the servers")
-	}
+	testrun.NightlyOnly(t, "only the nightly run installs the servers")
 	inst := newInstallation(t)
 	inst.run(0, "sim", "fault", "PAYMENTS", "file-system", "500")
 	inst.run(0, "run", "--fail-on", "never")

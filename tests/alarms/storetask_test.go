@@ -138,7 +138,7 @@ func (s *storeTaskSite) testPrune() {
 }
 
 func TestStoreTasks(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	t.Parallel()
 	s := &storeTaskSite{T: t, dir: t.TempDir()}
 	s.mqhk("sim init QM1 --platform multiplatforms --pages 64 --start 2026-01-05T09:00:00 --no-sync --configure")

@@ -17,7 +17,7 @@ import (
 // SIGINT ends a demo with exit status 130 and leaves the simulated systems usable. No
 // other demo can use the directory until then.
 func TestDemoInterrupted(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	t.Parallel()
 	if runtime.GOOS == "windows" {
 		t.Skip("Windows has no SIGINT")

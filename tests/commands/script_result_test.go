@@ -103,7 +103,7 @@ func (c scriptCase) want() []string {
 func writeScriptSite(t *testing.T, cases []scriptCase) string {
 	t.Helper()
 	testrun.Unix(t)
-	testrun.Slow(t)
+	testrun.Integration(t)
 	dir := t.TempDir()
 	config := "plugins { directory = \"../plugins\" }\npolicy \"own\" {\n"
 	for i, c := range cases {

@@ -97,7 +97,7 @@ func TestRequestsOnMultiplatforms(t *testing.T) {
 		s.expectRow("Apply with nothing to do", "run --apply", "nothing")
 	})
 	t.Run("fast-startup", func(t *testing.T) {
-		testrun.Slow(t)
+		testrun.Integration(t)
 		s := newCountedLinux(t, "fast-startup")
 		s.expectRow("Dry run", "run", "would")
 		s.expectRow("`fast-startup`: images, copies, deletes and a prune", "run --apply", "images.*archived.*deleted")
@@ -106,7 +106,7 @@ func TestRequestsOnMultiplatforms(t *testing.T) {
 
 // The reads of mqhk.json are left out, because an apply repeats them for as long as it lasts.
 func TestRequestsThroughPrefix(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	testrun.Linux(t)
 	s := newCountedLinux(t, "conservative")
 	s.columns = []string{`^prefix$`}

@@ -21,7 +21,7 @@ import (
 
 // These markers enclose the generated example output on a documentation page.
 const (
-	exampleBegin = "<!-- example: written by go test -tags integration ./tests/manual -update -->\n```text\n"
+	exampleBegin = "<!-- example: written by MQHK_INTEGRATION=1 go test ./tests/manual -update -->\n```text\n"
 	exampleEnd   = "```\n<!-- end of example -->"
 )
 

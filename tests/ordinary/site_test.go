@@ -57,7 +57,7 @@ type generator func(r *rand.Rand) (healthy, faulty site)
 
 // checkSites checks the sites of one platform. The sample has the given size in CI.
 func checkSites(t *testing.T, sample int, generate generator) {
-	if !testrun.RunsSlow(t) {
+	if !testrun.RunsIntegration() {
 		sample = 3
 	}
 	first, last := 1, testrun.Pick(sample, 1000)

@@ -100,7 +100,7 @@ func editAttribute(query, object, attribute string) []string {
 
 // TestStatusValues puts each value into an example, and checks the alarms that it adds.
 func TestStatusValues(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	before := map[string][]finding.Subject{} // by example
 	for _, field := range statusFields {
 		t.Run(field.example+"/"+field.name, func(t *testing.T) {

@@ -133,9 +133,7 @@ store "vault" {
 // files, except what the manual says is kept. The test counts everything that it finds, and
 // knows none of mqhk's rules.
 func TestNothingGrows(t *testing.T) {
-	if !testrun.Nightly() {
-		t.Skip("each site takes about a minute; set MQHK_NIGHTLY=1")
-	}
+	testrun.NightlyOnly(t, "each site takes about a minute")
 	testrun.Unix(t)
 	t.Parallel()
 	for _, c := range growthCases {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package recovery
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/gofrs/flock"
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -31,6 +30,7 @@ var upgradeArchives = []struct {
 }
 
 func TestUpgrade(t *testing.T) {
+	testrun.Integration(t)
 	// The same test may run in another checkout. The lock is on the parent directory, because a
 	// lock file would stay, and another user could not open it.
 	lock := flock.New(filepath.Dir(upgradeSite), flock.SetFlag(os.O_RDONLY))

@@ -19,7 +19,7 @@ import (
 // the configuration, the state directory (including SQLite's auxiliary files), the store
 // or the estate (the simulated systems).
 func TestReadOnlyCommandsChangeNothing(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	globalFlags, dirs := harness.NewSiteWithHistory(t)
 	snapshotAll := func() map[string]string {
 		all := map[string]string{}

@@ -148,7 +148,7 @@ func commit(o orders) error {
 }
 
 func TestLimits(t *testing.T) { //nolint:paralleltest // it takes much memory
-	testrun.Slow(t)
+	testrun.Integration(t)
 	forEachSetup(t, func(t *testing.T, s *site) {
 		t.Helper()
 		if s.uid == nobody != (s.landlock == "abi-1") {
@@ -163,7 +163,7 @@ func TestLimits(t *testing.T) { //nolint:paralleltest // it takes much memory
 			}
 			s.usePlugin(orders{Excess: e.name, Waits: !s.isOff()}.String())
 			s.want(s.plan(), want)
-			if testrun.RunsIntegration(t) {
+			if testrun.RunsIntegration() {
 				s.useScript(fmt.Sprintf("#!%s\n%s;\n%s;\nprint 'succeeded: end'; exit 1", program.Require(t, "perl"), e.perl, wait))
 				s.want(s.plan(), want)
 			}

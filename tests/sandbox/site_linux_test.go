@@ -81,7 +81,7 @@ func (s setup) isOff() bool { return s.sandbox == "off" }
 var newest = setup{os.Getuid(), "newest", "auto"}
 
 // forEachSetup runs test for each user: with the sandbox off, and with both versions of Landlock.
-// Without the tag integration, it leaves out the second user.
+// The second user is left to the integration tests.
 func forEachSetup(t *testing.T, test func(*testing.T, *site)) {
 	t.Helper()
 	users := []int{os.Getuid()}

@@ -5,7 +5,7 @@
 // Messages, recovery points and files are checked against the simulator, not against mqhk's
 // report. A failure prints the site's commands.
 //
-//	go test -tags integration ./tests/variants                                      # all, in a few sites
-//	go test -tags integration ./tests/variants -timeout 1h -each -combinations 200  # as at night
-//	go test -tags integration ./tests/variants -each -run EachVariant//archlog-omitted -keep /tmp/site
+//	MQHK_INTEGRATION=1 go test ./tests/variants                                      # all, in a few sites
+//	MQHK_INTEGRATION=1 go test ./tests/variants -timeout 1h -each -combinations 200  # as at night
+//	MQHK_INTEGRATION=1 go test ./tests/variants -each -run EachVariant//archlog-omitted -keep /tmp/site
 package variants

@@ -1,5 +1,3 @@
-//go:build integration
-
 package variants
 
 import (
@@ -11,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim/variant"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/internal/testutil/varianttest"
 )
 
@@ -55,6 +54,7 @@ func newFaultySite(t *testing.T, management string, names ...variant.Name) linux
 }
 
 func TestImagesThatNeverMoveThePoint(t *testing.T) {
+	testrun.Integration(t)
 	s := newFaultySite(t, "manual", mediaPointStuck)
 	s.expectOnly(s.run("--apply"))
 	if output := s.must(s.mqhk("run", "--apply")); strings.Contains(output, "rcdmqimg") {
@@ -66,6 +66,7 @@ func TestImagesThatNeverMoveThePoint(t *testing.T) {
 }
 
 func TestPartOfTheImagesFails(t *testing.T) {
+	testrun.Integration(t)
 	s := newFaultySite(t, "manual", variant.ImagesStopAtSkipped, imagesOfQueuesFail)
 	report := s.run("--apply")
 	s.expectAlarm("images", report, finding.ImagesNotRecorded)
@@ -76,6 +77,7 @@ func TestPartOfTheImagesFails(t *testing.T) {
 
 // Neither the output nor MEDIALOG shows that the image of a deep queue was recorded.
 func TestNoImageIsRecordedTwice(t *testing.T) {
+	testrun.Integration(t)
 	s := newFaultySite(t, "manual", variant.ImagesReportSkipped, imagesUnlisted, mediaPointStuck)
 	s.addDeepQueue()
 	before := s.log().Extents
@@ -86,6 +88,7 @@ func TestNoImageIsRecordedTwice(t *testing.T) {
 }
 
 func TestArchlogOmittedWhileExtentsWait(t *testing.T) {
+	testrun.Integration(t)
 	for _, fault := range []variant.Name{archlogNeverShown, archivingNeverShown, archlogAlwaysBlank} {
 		t.Run(string(fault), func(t *testing.T) {
 			s := newFaultySite(t, "archive", fault)
@@ -96,6 +99,7 @@ func TestArchlogOmittedWhileExtentsWait(t *testing.T) {
 }
 
 func TestAllHeadersOverwrittenWithZeros(t *testing.T) {
+	testrun.Integration(t)
 	s := newFaultySite(t, "manual")
 	for _, extent := range s.files("log/QM1/active/S*") {
 		content, err := os.ReadFile(extent)

@@ -1,5 +1,3 @@
-//go:build integration
-
 package variants
 
 import (
@@ -13,6 +11,7 @@ import (
 
 // "mqhk selftest TARGET" passes under each variant that mqhk handles.
 func TestSelftestOfTarget(t *testing.T) {
+	testrun.Integration(t)
 	if !*eachFlag {
 		testrun.NightlyOnly(t, "it needs a site for each variant; or add -each")
 	}

@@ -1,5 +1,3 @@
-//go:build integration
-
 package variants
 
 import (
@@ -35,6 +33,7 @@ var harmfulVariants = map[variant.Name]string{
 
 // The script selftest_simulator has the run without variants, and those with wrong recovery points.
 func TestSelftestUnderAllVariants(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	var groups [][]varianttest.Variant
 	for _, v := range varianttest.Table[mq.Multiplatforms] {
@@ -59,6 +58,7 @@ func TestSelftestUnderAllVariants(t *testing.T) {
 
 // After a clean end, a restart reads no old extent, and cannot show that one is missing.
 func TestSelftestSeesLateReclogDespiteCleanEnd(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	both := slices.DeleteFunc(slices.Clone(varianttest.Table[mq.Multiplatforms]), func(v varianttest.Variant) bool {
 		return v.Name != variant.ReclogTooLate && v.Name != variant.PreemptiveEndIsClean
@@ -67,6 +67,7 @@ func TestSelftestSeesLateReclogDespiteCleanEnd(t *testing.T) {
 }
 
 func TestSelftestUnderEachVariant(t *testing.T) {
+	testrun.Integration(t)
 	if !*eachFlag {
 		testrun.NightlyOnly(t, "TestSelftestUnderAllVariants has them together; or add -each")
 	}

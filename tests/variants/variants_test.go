@@ -1,5 +1,3 @@
-//go:build integration
-
 package variants
 
 import (
@@ -53,6 +51,7 @@ func (k kind) test(t *testing.T, name string, variants ...varianttest.Variant) {
 // Every variant is played, in as few sites as possible. Those that stop work are played alone,
 // because they would excuse the others.
 func TestAllVariants(t *testing.T) {
+	testrun.Integration(t)
 	for _, k := range kinds {
 		var groups [][]varianttest.Variant
 		for _, v := range k.variants() {
@@ -73,6 +72,7 @@ func TestAllVariants(t *testing.T) {
 }
 
 func TestEachVariant(t *testing.T) {
+	testrun.Integration(t)
 	if !*eachFlag {
 		testrun.NightlyOnly(t, "TestAllVariants plays them together; or add -each")
 	}
@@ -85,6 +85,7 @@ func TestEachVariant(t *testing.T) {
 }
 
 func TestRandomCombinations(t *testing.T) {
+	testrun.Integration(t)
 	for number := range *combinationsFlag {
 		k := kinds[number%len(kinds)]
 		r := testrun.Rand(number)

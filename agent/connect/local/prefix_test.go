@@ -98,7 +98,7 @@ func TestStreamThatIsCutHasNoEnd(t *testing.T) {
 // The prefix exits while the end of its output still waits for a slow store.
 func TestStreamWaitsForItsReader(t *testing.T) {
 	testrun.Unix(t)
-	testrun.Slow(t)
+	testrun.Integration(t)
 	stream, err := scriptedPrefix(`exec "$@"`, 0).Start(t.Context(), []string{"head", "-c", "50000", "/dev/zero"})
 	if err != nil {
 		t.Fatal(err)

@@ -112,8 +112,8 @@ func TestInvalidResponses(t *testing.T) {
 	results := make([]queryResult, len(tests))
 	var wg sync.WaitGroup
 	for i, test := range tests {
-		if testing.Short() && test.behaviour == fakemq.Flooding {
-			continue // 64 MiB is slow under the race detector
+		if !testrun.RunsIntegration() && test.behaviour == fakemq.Flooding {
+			continue // 64 MiB is slow, above all under the race detector
 		}
 		fx := newFixture(t, defaultManager(), withTimeout(test.timeout))
 		fx.must(fx.host.SetBehaviour("runmqsc", test.behaviour))
@@ -122,7 +122,7 @@ func TestInvalidResponses(t *testing.T) {
 	testrun.Wait(t, &wg)
 	for i, test := range tests {
 		got := results[i]
-		if testing.Short() && test.behaviour == fakemq.Flooding {
+		if !testrun.RunsIntegration() && test.behaviour == fakemq.Flooding {
 			continue
 		}
 		if !errors.As(got.err, test.want) || !errorContains(got.err, test.wantText) || len(got.body) > 0 {

@@ -25,7 +25,7 @@ func (r repeatReader) Read(p []byte) (int, error) {
 // The scanner buffers at most 4 MiB while it reads 8 MiB of a record or line that never
 // ends.
 func TestScanUsesBoundedMemory(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	header := "05/01/26 10:00:00 - Process(1.1) User(mqm) Program(x)\nAMQ7467I: "
 	for name, text := range map[string]string{
 		"zeros": "\x00", "no end of line": "x", "short lines": "x\n", "endless message": "x\n x\n", "nested JSON objects": `{"host":{"host":"`,

@@ -482,7 +482,7 @@ func TestAgainstOracle(t *testing.T) {
 	testrun.Checks(t, 2000, 20000)
 	rapid.Check(t, property)
 	t.Logf("deleted %d of %d", totalDeleted, totalDeletable)
-	if !testing.Short() && totalDeleted*100 < totalDeletable*95 {
+	if totalDeleted*100 < totalDeletable*95 {
 		t.Errorf("deleted only %d of %d deletable receivers", totalDeleted, totalDeletable)
 	}
 }

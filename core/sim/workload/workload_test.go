@@ -203,7 +203,7 @@ func reload(t *testing.T, s *State) (loaded *State) {
 // The tutorial, the demo and the README show results of these sequences of calls. The
 // period runs from Sunday evening to Monday morning in local time.
 func TestBundledProfilesAreReproducible(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
 		t.Fatal(err)

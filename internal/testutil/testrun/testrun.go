@@ -1,15 +1,18 @@
-// Package testrun sets the random seed and the number of repetitions of tests, caches
-// their fixtures, and gives their waits a deadline.
+// Package testrun selects the level of the tests, sets their random seed, caches their fixtures,
+// and gives their waits a deadline.
 //
-// By default the seed is fixed and repetitions are few, so a commit always runs the same
-// inputs. .ci/nightly sets two environment variables:
+// There are three levels, and each includes the one before it:
 //
-//	MQHK_NIGHTLY=1  run all repetitions, and take no [Shortcuts]
-//	MQHK_SEED=N     use the seed N, a positive integer
+//	go test ./...                     the tests that are quick and need only Go
+//	MQHK_INTEGRATION=1 go test ./...  also the [Integration] tests, as in CI
+//	MQHK_NIGHTLY=1 go test ./...      also the [NightlyOnly] tests, all repetitions, and no [Shortcuts]
+//
+// The seed is fixed, so a commit always runs the same inputs. MQHK_SEED=N chooses the seed N, a
+// positive integer.
 //
 // Importing the package also seeds rapid, the property testing library, so every package
-// with property tests must import testrun. On Linux, importing it sets defaults for
-// TMPDIR and GOGC that make tests faster.
+// with property tests must import testrun. Importing it hides from mqhk how full the disks of
+// this machine are. On Linux, it also sets defaults for TMPDIR and GOGC that make tests faster.
 package testrun
 
 import (
@@ -68,61 +71,31 @@ func Pick[T any](normal, nightly T) T {
 	return normal
 }
 
-// Size returns a benchmark's size: tiny with -short, and otherwise full. CI runs every
-// benchmark with -short, to show that it still works.
-func Size[T any](tiny, full T) T {
-	if testing.Short() {
-		return tiny
-	}
-	return full
-}
+// Size returns the size of a benchmark, which is normally full. The nightly run measures nothing.
+// It only shows that every benchmark still works, so it gets the tiny size.
+func Size[T any](tiny, full T) T { return Pick(full, tiny) }
 
 // Sample returns all cases in the nightly run, and otherwise the first n.
 func Sample[T any](n int, cases ...T) []T { return Pick(cases[:n], cases) }
 
-// integration is set by the build tag of that name.
-var integration bool
-
-// Integration marks a test that needs a program other than Go, starts many processes, or
-// simulates a long history. It runs with "go test -tags integration", in the nightly run and
-// as a benchmark. Where all tests of a file are such tests, give the file that tag instead.
+// Integration skips a test in a plain "go test". It marks a test that needs a program other than
+// Go, or takes about half a second or more. A benchmark is never skipped.
 func Integration(tb testing.TB) {
 	tb.Helper()
-	if !RunsIntegration(tb) {
-		tb.Skip("needs -tags integration")
+	if !RunsIntegration() {
+		tb.Skip("needs MQHK_INTEGRATION=1")
 	}
 }
 
-// RunsIntegration reports whether this run includes the [Integration] tests. If it does not,
-// CI runs tb again with the tag, so tb should be the smallest test that depends on the answer.
-func RunsIntegration(tb testing.TB) bool {
-	tb.Helper()
-	if integration || !Shortcuts() {
-		return true
-	}
-	if err := recordLeftOut(tb.Name()); err != nil {
-		tb.Fatal(err)
-	}
-	return false
-}
-
-// Slow marks a test that needs only Go, but about half a second or more. On Linux it runs with
-// the [Integration] tests. Other systems have no such run, so there it always runs.
-func Slow(tb testing.TB) {
-	tb.Helper()
-	if !RunsSlow(tb) {
-		tb.Skip("needs -tags integration")
-	}
-}
-
-// RunsSlow is like [RunsIntegration], for the [Slow] tests.
-func RunsSlow(tb testing.TB) bool { return runtime.GOOS != "linux" || RunsIntegration(tb) }
+// RunsIntegration reports whether this run includes the [Integration] tests. It is for a test
+// that only does less without them.
+func RunsIntegration() bool { return os.Getenv("MQHK_INTEGRATION") != "" || !Shortcuts() }
 
 // NightlyOnly skips a test unless this is the nightly run.
 func NightlyOnly(t *testing.T, reason string) {
 	t.Helper()
 	if !Nightly() {
-		t.Skip("nightly only: " + reason)
+		t.Skip("needs MQHK_NIGHTLY=1: " + reason)
 	}
 }
 
@@ -132,11 +105,7 @@ func NightlyOnly(t *testing.T, reason string) {
 // parallel; its subtests may be.
 func Checks(t *testing.T, normal, nightly int) {
 	t.Helper()
-	n := Pick(normal, nightly)
-	if testing.Short() {
-		n = max(n, 5) // with -short, rapid generates only a fifth of the inputs
-	}
-	old := setDefault("rapid.checks", strconv.Itoa(n))
+	old := setDefault("rapid.checks", strconv.Itoa(Pick(normal, nightly)))
 	t.Cleanup(func() { setDefault("rapid.checks", old) })
 }
 
@@ -171,8 +140,8 @@ func Unix(tb testing.TB) {
 	}
 }
 
-// Linux skips a test on other systems. It is for tests that run mqhk's scripts for an MQ
-// host on this machine. They are not written for the tools of macOS.
+// Linux skips a test on other systems. It is for tests that need the programs of Linux, such as
+// those that run mqhk's scripts for an MQ host on this machine.
 func Linux(tb testing.TB) {
 	if runtime.GOOS != "linux" {
 		tb.Helper()

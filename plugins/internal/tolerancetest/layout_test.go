@@ -95,7 +95,7 @@ func recount(before, after string) string {
 // A case is a transcript of the repository in which one variation has changed the
 // responses in one language.
 func TestLayoutIsNotMeaning(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	total, same, used := map[mq.Platform]int{}, map[mq.Platform]int{}, map[string]bool{}
 	eachPlan(t, func(path string, p sdk.Plugin, responses *transcript.Transcript, want outcome) {
 		platform := responses.Targets()[0].Platform
@@ -143,7 +143,7 @@ func TestLayoutIsNotMeaning(t *testing.T) {
 // The variants of layout also apply to the transcripts, which the simulator has not written.
 // They may hide a fact, but must never let a plan remove more.
 func TestVariantsRemoveNoMore(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	changed := 0
 	eachPlan(t, func(path string, p sdk.Plugin, responses *transcript.Transcript, want outcome) {
 		for _, v := range varianttest.Table[responses.Targets()[0].Platform] {

@@ -23,7 +23,7 @@ var zosLabel = regexp.MustCompile(`\bCSQ[EIJ5]\d{3}I|CSQM201I|\b[A-Z]{3,}[(=]|\b
 // Each label in each reply is renamed in turn. Either the plan stays the same, with the alarms
 // for the faults, or it gains one warning and no other alarm.
 func TestRenamedLabelIsUnderstoodOrReported(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	for _, test := range []struct {
 		plugin  sdk.Plugin
 		queries string

@@ -29,7 +29,7 @@ var garblings = map[string]func(string) string{
 
 // Each response is garbled in turn. Only a source that an action or alert needs may take it away.
 func TestUnreadableSourceDisablesOnlyWhatDependsOnIt(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	removals := func(o outcome) []string { return o.removals }
 	commands := func(o outcome) []string { return o.commands }
 	alert := func(code string) func(outcome) []string {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package contract
 
 import (
@@ -169,6 +167,7 @@ var alwaysCut = []string{"extents", "receivers", "deleted archive logs"}
 // The same system yields the same plan, and the same state after apply and restore, through
 // every connection. The remote connection is then cut; see cuts_linux_test.go.
 func TestConnectionContract(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	for i, s := range scenarios() {
 		t.Run(s.name, func(t *testing.T) {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package contract
 
 import (
@@ -209,6 +207,7 @@ func (s *system) checkCutsAroundActions(t *testing.T, uncut uncutRun, random *ra
 
 // Each attempt to reach a host that does not respond takes a whole timeout.
 func TestUnreachableTargetEndsRun(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	for _, s := range scenarios() {
 		method := "Save"
@@ -354,6 +353,7 @@ func (s *system) checkCutsDuringRestores(t *testing.T, uncut uncutRun, random *r
 // A restore that gets no response to one of its queries selects the same segments, or fails. It
 // never reports that nothing is missing from a log that it could not see.
 func TestRestoreWithLostResponses(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	for _, s := range scenarios() {
 		if !s.restores {

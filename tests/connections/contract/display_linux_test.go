@@ -1,5 +1,3 @@
-//go:build integration
-
 package contract
 
 import (
@@ -9,12 +7,14 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // sdk.Display has the same results on every platform and connection, although some of them
 // return a rejection, or the absence of a match, as a response and others as an error.
 func TestDisplay(t *testing.T) {
+	testrun.Integration(t)
 	const rejected = "rejected"
 	common := map[string]string{
 		"DISPLAY QLOCAL(NONE*)":                     "",

@@ -1,5 +1,3 @@
-//go:build integration
-
 package contract
 
 import (
@@ -408,6 +406,7 @@ func fakeRemoveHost(t *testing.T, script string) (h fileHost, files []sdk.File) 
 }
 
 func TestFileDeletesInShell(t *testing.T) {
+	testrun.Integration(t)
 	for _, test := range []struct {
 		name, rm, err      string
 		skipped, remaining int
@@ -431,6 +430,7 @@ func TestFileDeletesInShell(t *testing.T) {
 }
 
 func TestListingIgnoresOnlyVanishedFiles(t *testing.T) {
+	testrun.Integration(t)
 	stat, err := exec.LookPath("stat")
 	must(t, err)
 	for ending, wantErr := range map[string]bool{
@@ -451,6 +451,7 @@ func TestListingIgnoresOnlyVanishedFiles(t *testing.T) {
 
 // A prefix such as kubectl can lose output and still succeed.
 func TestFileOutputCutShort(t *testing.T) {
+	testrun.Integration(t)
 	h, _ := fakeRemoveHost(t, "")
 	files := []sdk.File{h.write("AMQ1.0.FDC", "x")}
 	prefix := []string{"env", "PATH=" + minimalPath(t, "sh"), "sh", "-c", `"$@" | head -c -3`, "sh"}

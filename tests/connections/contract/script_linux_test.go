@@ -1,5 +1,3 @@
-//go:build integration
-
 package contract
 
 import (
@@ -10,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // This script reads an attribute by its column, as many do. The exit codes of runmqsc add up to
@@ -43,6 +42,7 @@ plugins {
 
 // A script gets the same replies, and its proposals have the same outcomes, on every platform and connection.
 func TestScript(t *testing.T) {
+	testrun.Integration(t)
 	for _, s := range []scenario{
 		{name: "multiplatforms", target: multiplatformsTarget, connections: []string{"ssh"},
 			setup: []string{"sim|init|QM1|--platform=multiplatforms|--pages=64|--no-sync", "sim|mqsc|QM1|DEFINE QLOCAL(REPORTS)"}},

@@ -1,5 +1,3 @@
-//go:build integration
-
 package contract
 
 import (
@@ -19,6 +17,7 @@ import (
 // Each tool is removed or broken in turn. If the check still passes, an apply and a
 // restore must work.
 func TestCheckFindsBrokenTools(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	for _, kind := range testrun.Pick([]string{hosttools.BusyBox}, []string{hosttools.BusyBox, hosttools.AIX, hosttools.POSIX}) {
 		s := newSystem(t, scenarios()[slices.IndexFunc(scenarios(), func(s scenario) bool { return s.name == "restored extents" })])

@@ -1,5 +1,3 @@
-//go:build integration
-
 package stores
 
 import (
@@ -24,6 +22,7 @@ func TestMain(m *testing.M) { harness.Main(m) }
 // TestLifeCycle puts a random sequence of steps to QM1 and its store. After each fault, the printed
 // remedies must lead back to ok. QM2 has another store, and must never notice.
 func TestLifeCycle(t *testing.T) {
+	testrun.Integration(t)
 	kinds := map[string]func(*site) kind{
 		"directory": (*site).directory,
 		"command":   (*site).command,

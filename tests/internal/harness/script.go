@@ -37,13 +37,10 @@ func ScriptParams(t *testing.T) testscript.Params {
 		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge, "tmpfs": cmdTmpfs,
 		"pause": paused.cmdPause, "resume": paused.cmdResume, "ledgerfaults": cmdLedgerFaults,
 	}
-	var script testing.TB // the one that is running
 	params.Condition = func(name string) (bool, error) {
 		switch name {
 		case "integration":
-			return testrun.RunsIntegration(script), nil
-		case "slow":
-			return testrun.RunsSlow(script), nil
+			return testrun.RunsIntegration(), nil
 		case "nightly":
 			return testrun.Nightly(), nil
 		case "root":
@@ -63,7 +60,6 @@ func ScriptParams(t *testing.T) testscript.Params {
 	thirdParty := ThirdPartyPluginFile(t, "tidy")
 	bin := installMqhk(t)
 	params.Setup = func(env *testscript.Env) error {
-		script = env.T().(sequentialT).T
 		for _, name := range []string{"GOGC", "MQHK_NIGHTLY", EnvSelfHash} {
 			env.Setenv(name, os.Getenv(name))
 		}

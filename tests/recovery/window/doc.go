@@ -29,7 +29,7 @@
 //
 // A site depends only on its number and MQHK_SEED. A failure prints its commands.
 //
-//	go test -tags integration ./tests/recovery/window                             # a fixed sample
-//	go test -tags integration ./tests/recovery/window -v -timeout 2h -sites 1-100 # of each kind
-//	go test -tags integration ./tests/recovery/window -run RandomSites/ibmi -sites 17-17 -keep /tmp/site
+//	MQHK_INTEGRATION=1 go test ./tests/recovery/window                             # a fixed sample
+//	MQHK_INTEGRATION=1 go test ./tests/recovery/window -v -timeout 2h -sites 1-100 # of each kind
+//	MQHK_INTEGRATION=1 go test ./tests/recovery/window -run RandomSites/ibmi -sites 17-17 -keep /tmp/site
 package window

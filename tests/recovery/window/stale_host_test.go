@@ -1,5 +1,3 @@
-//go:build integration
-
 package window
 
 import (
@@ -53,6 +51,7 @@ type pair struct {
 // must have an alarm if a backup in its window does not roll forward. It may have one only if that is
 // true of a backup since the last run before the longer window, or was true after its own last run.
 func TestStaleHost(t *testing.T) {
+	testrun.Integration(t)
 	server := pgtest.Start(t)
 	first, last := siteRange(t, testrun.Pick(1, 4))
 	isSample := *sitesFlag == "" && !testrun.Nightly()

@@ -1,5 +1,3 @@
-//go:build integration
-
 package window
 
 import (
@@ -35,6 +33,7 @@ func siteRange(t *testing.T, count int) (first, last int) {
 }
 
 func TestRandomSites(t *testing.T) {
+	testrun.Integration(t)
 	first, last := siteRange(t, testrun.Pick(1, 40))
 	var sites, backups, recoveries atomic.Int64
 	t.Cleanup(func() {
@@ -57,6 +56,7 @@ func TestRandomSites(t *testing.T) {
 
 // The check of TestRandomSites is exact enough to notice a window that is one run too short.
 func TestWindowOneRunTooShort(t *testing.T) {
+	testrun.Integration(t)
 	const period = 6 * time.Hour
 	const window = 3 * period
 	for _, k := range kinds {

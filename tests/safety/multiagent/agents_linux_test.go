@@ -1,5 +1,3 @@
-//go:build integration
-
 package multiagent
 
 import (
@@ -162,6 +160,7 @@ func (s *site) finishRound(round int, agents ...*agentProcess) {
 // crashes, one agent is suspended past its lease and one is killed, each in the middle of
 // a plan. Every run is completed once, and no action is repeated.
 func TestThreeAgents(t *testing.T) {
+	testrun.Integration(t)
 	rounds := testrun.Pick(5, 20)
 	s := newSite(t, testrun.Pick(4, 50))
 	a, b, c := startAgent(t, s.config), startAgent(t, s.config), startAgent(t, s.config)

@@ -1,5 +1,3 @@
-//go:build integration
-
 package multiagent
 
 import (
@@ -14,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // mqhk runs a command line with a state directory, and checks its exit status and output.
@@ -33,6 +32,7 @@ func (s *site) mqhk(state, command string, wantSuccess bool, wantText string) st
 }
 
 func TestMoveAndRestoreDatabase(t *testing.T) {
+	testrun.Integration(t)
 	s := newSite(t, 1)
 	state := t.TempDir()
 	local, err := ledger.Open(t.Context(), filepath.Join(state, service.LedgerDirName), ledger.Options{})
@@ -59,6 +59,7 @@ func TestMoveAndRestoreDatabase(t *testing.T) {
 
 // The state directories stand for hosts.
 func TestCommands(t *testing.T) {
+	testrun.Integration(t)
 	s := newSite(t, 1)
 	s.writeLogs()
 	one, two, unused := t.TempDir(), t.TempDir(), t.TempDir()

@@ -1,5 +1,3 @@
-//go:build integration
-
 package multiagent
 
 import (
@@ -37,6 +35,7 @@ func (s *site) ageHeartbeats(hosts string) {
 }
 
 func TestLostAgent(t *testing.T) {
+	testrun.Integration(t)
 	s := newSite(t, 1)
 	state := t.TempDir()
 	s.mqhk(state, "run", true, "QM0")

@@ -1,5 +1,3 @@
-//go:build integration
-
 package multiagent
 
 import (
@@ -145,6 +143,7 @@ func (p hostPair) recheck(isWanted func(ledger.WindowPromise) bool) {
 }
 
 func TestDifferentRules(t *testing.T) {
+	testrun.Integration(t)
 	server := pgtest.Start(t)
 	t.Run("warning", func(t *testing.T) { testWarning(newHostPair(t, server)) })
 	t.Run("loss", func(t *testing.T) { testLoss(newHostPair(t, server)) })

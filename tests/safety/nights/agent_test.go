@@ -1,5 +1,3 @@
-//go:build integration
-
 package nights
 
 import (
@@ -23,6 +21,7 @@ import (
 const nightsUnderAgent = 4
 
 func TestAgentNights(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	checked := newTally(t, "JSON report", "text report", "verbose report", "markdown report", "html report",
 		"history", "history deletions", "status", "summary", "dashboard", "metrics", "resolved")

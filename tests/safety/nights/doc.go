@@ -41,5 +41,5 @@
 // CI plays a fixed sample, and fails if a figure was zero in all its comparisons. This command plays 100
 // sites in both ways. It counts how many plans were exact, were bounds, and were wrong:
 //
-//	go test -tags integration ./tests/safety/nights -v -timeout 1h -sites 1-100
+//	MQHK_INTEGRATION=1 go test ./tests/safety/nights -v -timeout 1h -sites 1-100
 package nights

@@ -1,5 +1,3 @@
-//go:build integration
-
 package nights
 
 import (
@@ -46,6 +44,7 @@ func siteNumbers(t *testing.T, sample []int, nightly int) []int {
 const smallBSDSSite = 24
 
 func TestPlanCoversApply(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	checked := newTally(t, "JSON report", "plan", "text report", "verbose report", "markdown report", "html report",
 		"history", "history deletions", "status", "summary", "resolved")

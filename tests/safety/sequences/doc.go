@@ -16,7 +16,7 @@
 //
 // A failure prints its steps and its command lines. To play the steps again:
 //
-//	go test -tags integration ./tests/safety/sequences -v -run TestReplay/ibmi -steps 'work backup images apply'
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -run TestReplay/ibmi -steps 'work backup images apply'
 //
 // # An operator who edits the configuration
 //
@@ -67,8 +67,8 @@
 // With -v, the test logs how often each check applied. A sequence depends only on its
 // number and MQHK_SEED. To play a range, or the steps that a failure prints:
 //
-//	go test -tags integration ./tests/safety/sequences -v -timeout 1h -parallel 3 -run OperatorSequences -sequences 1-1000
-//	go test -tags integration ./tests/safety/sequences -v -run OperatorReplay/zos -steps 'stop:1 agent:6m'
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -timeout 1h -parallel 3 -run OperatorSequences -sequences 1-1000
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -run OperatorReplay/zos -steps 'stop:1 agent:6m'
 //
 // # A limited disk
 //
@@ -87,7 +87,7 @@
 //
 // To play a range of sites:
 //
-//	go test -tags integration ./tests/safety/sequences -v -timeout 2h -run SpaceOfRandomSites -sites 1-60
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -timeout 2h -run SpaceOfRandomSites -sites 1-60
 //
 // # Applications beside media images
 //
@@ -105,7 +105,7 @@
 //
 // With -v, it logs the number of images, rollbacks and full disks. To play a range of sites:
 //
-//	go test -tags integration ./tests/safety/sequences -v -timeout 2h -run HarmOfRandomSites -harm-sites 1-200
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -timeout 2h -run HarmOfRandomSites -harm-sites 1-200
 //
 // # A recovery window that may not fit
 //
@@ -117,7 +117,7 @@
 // it would have without the restore, and the oldest backup must still be promised. With -v, the test
 // logs how often the restore was complete, enough for the backup, or not.
 //
-//	go test -tags integration ./tests/safety/sequences -v -run RestoreOfRandomSites -restore-sites 100
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -run RestoreOfRandomSites -restore-sites 100
 //
 // # RECOVERABLE against a real recovery
 //
@@ -151,6 +151,6 @@
 // A case depends only on its number, MQHK_SEED and the list of faults, and takes about a second.
 // The nightly run plays nine cases for each fault. To play a range, or to keep the site of one case:
 //
-//	go test -tags integration ./tests/safety/sequences -v -timeout 1h -run 'Truth$' -truth-cases 1-612
-//	go test -tags integration ./tests/safety/sequences -run 'Truth$' -truth-cases 86 -truth-keep DIR
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -v -timeout 1h -run 'Truth$' -truth-cases 1-612
+//	MQHK_INTEGRATION=1 go test ./tests/safety/sequences -run 'Truth$' -truth-cases 86 -truth-keep DIR
 package sequences

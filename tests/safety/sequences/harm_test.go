@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -114,6 +112,7 @@ type harmTally struct {
 }
 
 func TestHarmOfKnownSites(t *testing.T) {
+	testrun.Integration(t)
 	for name, test := range map[string]struct {
 		harmCase
 		shows func(harmTally) bool
@@ -157,6 +156,7 @@ func TestHarmOfKnownSites(t *testing.T) {
 
 // Site number n depends only on n and the seed.
 func TestHarmOfRandomSites(t *testing.T) {
+	testrun.Integration(t)
 	first, last := 1, testrun.Pick(0, 200)
 	if *harmRange != "" {
 		if _, err := fmt.Sscanf(*harmRange, "%d-%d", &first, &last); err != nil {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -34,6 +32,7 @@ var operatorIncidents = map[string]string{
 }
 
 func TestOperatorIncidents(t *testing.T) {
+	testrun.Integration(t)
 	forEachSystem(t, func(t *testing.T, kind systemKind, root string, counts tally) {
 		for _, name := range slices.Sorted(maps.Keys(operatorIncidents)) {
 			t.Run(name, func(t *testing.T) { operate(t, kind, root, counts, strings.Fields(operatorIncidents[name])) })
@@ -57,6 +56,7 @@ func TestOperatorIncidents(t *testing.T) {
 
 // Sequence number n is played on one platform, and depends only on n and the seed.
 func TestOperatorSequences(t *testing.T) {
+	testrun.Integration(t)
 	first, last := 1, testrun.Pick(3, 600)
 	if *sequenceRange != "" {
 		if _, err := fmt.Sscanf(*sequenceRange, "%d-%d", &first, &last); err != nil {
@@ -73,6 +73,7 @@ func TestOperatorSequences(t *testing.T) {
 }
 
 func TestOperatorReplay(t *testing.T) {
+	testrun.Integration(t)
 	if *replay == "" {
 		return
 	}

@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -67,6 +65,7 @@ const (
 )
 
 func TestRestoreOfKnownSites(t *testing.T) {
+	testrun.Integration(t)
 	for name, test := range map[string]struct {
 		restoreCase
 		want string
@@ -89,6 +88,7 @@ func TestRestoreOfKnownSites(t *testing.T) {
 
 // Site number n depends only on n and the seed.
 func TestRestoreOfRandomSites(t *testing.T) {
+	testrun.Integration(t)
 	sites := max(*restoreSites, testrun.Pick(0, 100))
 	if sites == 0 {
 		t.Skip("each site takes about two seconds; set MQHK_NIGHTLY=1 or -restore-sites")

@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -38,6 +36,7 @@ var incidents = map[string]string{
 }
 
 func TestIncidents(t *testing.T) {
+	testrun.Integration(t)
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
 		for _, name := range slices.Sorted(maps.Keys(incidents)) {
 			t.Run(name, func(t *testing.T) { play(t, t, p, root, strings.Fields(incidents[name])) })
@@ -47,6 +46,7 @@ func TestIncidents(t *testing.T) {
 
 // Both hosts archive a segment of the same name, one before a revert and one after it.
 func TestRevertAndFailover(t *testing.T) {
+	testrun.Integration(t)
 	const sequence = "apply:fast-startup backup work apply revert work failover apply apply failover apply"
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
 		play(t, t, p, root, strings.Fields(sequence))
@@ -56,6 +56,7 @@ func TestRevertAndFailover(t *testing.T) {
 
 // A host that does not know the store must raise an alarm while a clone's prune can still be stopped.
 func TestCloneAndUnknownStore(t *testing.T) {
+	testrun.Integration(t)
 	const sequence = "apply:fast-startup clone:with-ledger apply:no-store other-runs failover:stop wait other-prunes"
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
 		play(t, t, p, root, strings.Fields(sequence))
@@ -63,6 +64,7 @@ func TestCloneAndUnknownStore(t *testing.T) {
 }
 
 func TestRandomSequences(t *testing.T) {
+	testrun.Integration(t)
 	testrun.Checks(t, 1, 500) // for each platform
 	forEachPlatform(t, func(t *testing.T, p *platform, root string) {
 		rapid.Check(t, func(rt *rapid.T) { play(t, rt, p, root, drawSequence(rt, p)) })
@@ -70,6 +72,7 @@ func TestRandomSequences(t *testing.T) {
 }
 
 func TestReplay(t *testing.T) {
+	testrun.Integration(t)
 	if *replay == "" {
 		return
 	}

@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -53,8 +51,9 @@ const (
 	warningStep = 30 * time.Minute
 )
 
-// Each of these is a random site that has found a fault; see docs/development/mutation.md.
+// Each of these is a random site that has found a fault.
 func TestSpaceOfKnownSites(t *testing.T) {
+	testrun.Integration(t)
 	for name, c := range map[string]spaceCase{
 		"small ASP":               {platform: "ibmi", workloads: []string{"office"}, policy: "conservative", days: 2, size: enoughSize, seed: 22},
 		"shared disk":             {platform: "multiplatforms", workloads: []string{"documents", "office", "documents"}, policy: "conservative", days: 2, size: 1.6, seed: 32},
@@ -75,6 +74,7 @@ func TestSpaceOfKnownSites(t *testing.T) {
 
 // Site number n depends only on n and the seed.
 func TestSpaceOfRandomSites(t *testing.T) {
+	testrun.Integration(t)
 	first, last := 1, testrun.Pick(0, 120)
 	if *spaceRange != "" {
 		if _, err := fmt.Sscanf(*spaceRange, "%d-%d", &first, &last); err != nil {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -12,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
@@ -71,6 +70,7 @@ func (s *truthSite) recoverQueue() {
 }
 
 func TestTruthExceptionsAreDocumented(t *testing.T) {
+	testrun.Integration(t)
 	limits, err := os.ReadFile("../../../docs/limits.md")
 	if err != nil {
 		t.Fatal(err)

@@ -1,5 +1,3 @@
-//go:build integration
-
 package sequences
 
 import (
@@ -29,6 +27,7 @@ var (
 const truthWindow = 2 * day
 
 func TestTruth(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	faults := listFaults(t)
 	playTruthCases(t, truthCases(t, testrun.Pick(3, 9)*len(faults), testrun.Pick(25, 1)), inTurn(faults, faults))
@@ -36,6 +35,7 @@ func TestTruth(t *testing.T) {
 
 // Few cases of TestTruth have a recovery that fails before mqhk runs, so these have more.
 func TestTruthOfFailedRecoveries(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	faults := []fault{
 		{"multiplatforms", flipByte, []string{"EXTENT", "OFFSET"}},
@@ -46,6 +46,7 @@ func TestTruthOfFailedRecoveries(t *testing.T) {
 
 // Few cases of TestTruth have a failover after a fault that only the ledger remembers, so these have more.
 func TestTruthOfFailovers(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	faults := []fault{
 		{"multiplatforms", "lose-extent", []string{"EXTENT"}},
@@ -85,7 +86,7 @@ func playTruthCases(t *testing.T, numbers []int, draw drawCase) {
 			setup, chosen := draw(r, n)
 			s := newTruthSite(t, root, setup, r)
 			s.counts = counts
-			s.replay = fmt.Sprintf("MQHK_SEED=%s go test -tags integration ./tests/safety/sequences -run '%s$' -truth-cases %d", os.Getenv("MQHK_SEED"), name, n)
+			s.replay = fmt.Sprintf("MQHK_SEED=%s MQHK_INTEGRATION=1 go test ./tests/safety/sequences -run '%s$' -truth-cases %d", os.Getenv("MQHK_SEED"), name, n)
 			s.play(chosen)
 			if len(s.wrong) > 0 {
 				s.fail("%+v with %q\n%s", s.setup, s.injected, strings.Join(s.wrong, "\n"))
@@ -116,6 +117,7 @@ func truthCases(t *testing.T, last, step int) []int {
 
 // The sample of TestTruth leaves most faults out, so this test notices a new one that cannot join.
 func TestTruthInjectsEveryFault(t *testing.T) {
+	testrun.Integration(t)
 	t.Parallel()
 	root := t.TempDir()
 	for i, f := range listFaults(t) {

@@ -255,7 +255,7 @@ func forEachPlatform(t *testing.T, test func(*testing.T, mq.Platform)) {
 
 // The rule deletes up to a point before, at or after each recovery point, with or without copies.
 func TestWrongVerdictsDeleteNoNeededLog(t *testing.T) {
-	testrun.Slow(t)
+	testrun.Integration(t)
 	forEachPlatform(t, func(t *testing.T, p mq.Platform) {
 		points := newSite(t, p)
 		for _, strategy := range []recovery.Strategy{recovery.Conservative, recovery.FastStartup, recovery.Aggressive} {

@@ -1,5 +1,3 @@
-//go:build integration
-
 package main
 
 import (
@@ -11,11 +9,14 @@ import (
 	"testing"
 
 	"github.com/spf13/cobra"
+
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // cobra/doc reads help texts as Markdown, which would drop asterisks and angle brackets
 // and join the lines of a table.
 func TestManPageKeepsHelpText(t *testing.T) {
+	testrun.Integration(t)
 	const prose, table = "Use */5 or *x* with <name>, a_b_c and [x](y).", "  0  done\n  1  failed *\n"
 	cmd := &cobra.Command{Use: "tool", Long: prose + "\n" + table + "End."}
 	cmd.Flags().Bool("all", false, "match *a* in <dir>")

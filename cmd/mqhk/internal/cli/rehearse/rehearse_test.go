@@ -1,5 +1,3 @@
-//go:build integration
-
 package rehearse
 
 import (
@@ -47,6 +45,7 @@ func checkSameWorkload(t *testing.T, r *result) {
 }
 
 func TestBundledPoliciesOnIBMi(t *testing.T) {
+	testrun.Integration(t)
 	// With nightly media images, the strategies would hardly differ.
 	s, args := newSmallSite(t, ""), []string{"--platform", "ibmi", "--nights", "6"}
 	for _, name := range []string{"conservative", "fast-startup", "aggressive"} {
@@ -96,6 +95,7 @@ func TestSeed(t *testing.T) {
 
 // min_age expires only if the extents' modification times follow the simulated clock.
 func TestMinAgeOnLinux(t *testing.T) {
+	testrun.Integration(t)
 	s := newSmallSite(t, `policy "aged" {
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
@@ -111,6 +111,7 @@ func TestMinAgeOnLinux(t *testing.T) {
 }
 
 func TestGroup(t *testing.T) {
+	testrun.Integration(t)
 	const policy = `policy %q {
   task "cfbackup" "structures" {
     targets  = ["zos/*"]
@@ -162,6 +163,7 @@ func (rmlogPlugin) Plan(_ context.Context, r sdk.Request, _ sdk.Host) (sdk.Plan,
 }
 
 func TestDeletingWithoutCopiesLosesMessages(t *testing.T) {
+	testrun.Integration(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("the plugin is a shell script")
 	}
@@ -208,6 +210,7 @@ policy "careless" {
 
 // The user's connection, store, ledger and channel would each fail or leave a file.
 func TestSiteIsNotTouched(t *testing.T) {
+	testrun.Integration(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("the hook is a shell script")
 	}
@@ -255,6 +258,7 @@ policy "own" {
 }
 
 func TestInterrupt(t *testing.T) {
+	testrun.Integration(t)
 	s := newSmallSite(t, "")
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() {
@@ -273,6 +277,7 @@ func TestInterrupt(t *testing.T) {
 }
 
 func TestTasksOfOneTarget(t *testing.T) {
+	testrun.Integration(t)
 	const task = "task \"archive\" %q {\ntargets = [%q]\nstrategy = \"conservative\"\n}\n"
 	s := newSite(t, "queue_manager \"PAY1\" {\nplatform = \"multiplatforms\"\nconnection \"local\" {}\n}\n"+
 		"policy \"mixed\" {\n"+fmt.Sprintf(task, "orders", "multiplatforms/ORD*")+fmt.Sprintf(task, "payments", "multiplatforms/PAY*")+"}\n")
@@ -307,6 +312,7 @@ func TestTasksOfOneTarget(t *testing.T) {
 }
 
 func TestLike(t *testing.T) {
+	testrun.Integration(t)
 	s := newSite(t, "")
 	user := cliutil.NewApp(testBuild, io.Discard, io.Discard).Service()
 	user.ConfigPath = s.config
@@ -341,6 +347,7 @@ func TestLike(t *testing.T) {
 }
 
 func TestLikeUsesImageSettings(t *testing.T) {
+	testrun.Integration(t)
 	s := newSmallSite(t, `policy "own" {
   extends = "conservative"
   task "archive" "extents" {
@@ -370,6 +377,7 @@ func TestLikeUsesImageSettings(t *testing.T) {
 }
 
 func TestRecommendation(t *testing.T) {
+	testrun.Integration(t)
 	simple := policyResult{candidate: candidate{Policy: "simple"}, PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
 	for _, test := range []struct {
 		other policyResult
@@ -394,6 +402,7 @@ func TestRecommendation(t *testing.T) {
 }
 
 func TestBrowser(t *testing.T) {
+	testrun.Integration(t)
 	r := result{scenario: &scenario{Platform: mq.IBMi, Nights: 4}, Policies: []policyResult{
 		{candidate: candidate{Policy: "<img>"}, PeakDiskBytes: 4 << 20, DiskBytes: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{SegmentsRestored: 2}, {}}},
 		{candidate: candidate{Policy: "stopped"}, PeakDiskBytes: 1 << 20, DiskBytes: []int64{0, 0, 1 << 20}, Stopped: true, MessagesLost: 5, Recoveries: []recoveryResult{{MessagesLost: 5, Error: "AMQ7432"}}},
@@ -417,6 +426,7 @@ const windowPolicy = `policy "own" {
 }`
 
 func TestCompareWindows(t *testing.T) {
+	testrun.Integration(t)
 	for _, platform := range []string{"ibmi", "multiplatforms", "zos"} {
 		t.Run(platform, func(t *testing.T) {
 			if platform == "zos" {
@@ -436,6 +446,7 @@ func TestCompareWindows(t *testing.T) {
 }
 
 func TestOwnWindowThatHasNotFilled(t *testing.T) {
+	testrun.Integration(t)
 	s := newSmallSite(t, strings.Replace(windowPolicy, "3d", "14d", 1))
 	out, err := s.execute(t.Context(), NewCommand, "text", "--nights", "4", "--policy", "conservative", "--policy", "own")
 	for _, want := range []string{"only noted", "last 3d", "own (14d) was still growing", "Recommendation: own (14d)."} {

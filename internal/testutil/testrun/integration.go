@@ -1,5 +1,0 @@
-//go:build integration
-
-package testrun
-
-func init() { integration = true }
