@@ -136,7 +136,7 @@ type Plugin struct {
 
 	IsScript bool `json:"is_script,omitempty"` // it is a script, which has no version
 
-	Sandbox *sandbox.Status `json:"sandbox,omitempty"` // absent for a built-in plugin, and in records before 0.4.0
+	Sandbox *sandbox.Status `json:"sandbox,omitempty"` // absent for a built-in plugin
 }
 
 // Target is the result of one task of one policy on one target. If several policies apply

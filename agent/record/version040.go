@@ -6,7 +6,7 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// Upgrade gives an apply of version 0.4.0 or earlier the results and totals that later records have.
+// Upgrade gives an apply of version 0.4.0 the results and totals that later records have.
 // Such a record has the segments and totals of the apply's last plan, and only its actions show what
 // was done. The segments that earlier rounds have deleted are counted, but cannot be listed. Migrated
 // logs still count as kept, because the record does not say which logs earlier runs had migrated.
