@@ -31,14 +31,16 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run
 
-  # The test command of the README. The integration tests need Linux.
+  # The tests that need other programs than Go skip themselves on these systems.
   test:
     strategy:
       fail-fast: false
       matrix:
         os: [windows-2025, macos-15]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 60
+    timeout-minutes: 120
+    env:
+      MQHK_INTEGRATION: 1
     steps:
       - uses: actions/checkout@v5
         with:
@@ -46,4 +48,4 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
-      - run: go test ./...
+      - run: go test -timeout 1h ./...

@@ -234,7 +234,7 @@ func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 		if err != nil {
 			return record.Watch{Failures: 1, Error: err.Error()}, nil //nolint:nilerr // as a real watch reports it
 		}
-		return record.Watch{Disks: disk.List{disk.FromPercent(disk.Log, percent)}}, nil
+		return record.Watch{Disks: disk.List{usedDisk(disk.Log, percent)}}, nil
 	}
 	if a.UsedPercent == nil {
 		return s.serve(ctx, a.Tasks, nil)
@@ -286,3 +286,8 @@ func (fakeLedger) ScheduledRunState(context.Context, ledger.ScheduledRun) (strin
 }
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
+
+// usedDisk returns a disk that is so many percent full.
+func usedDisk(role disk.Role, percent int) disk.Disk {
+	return disk.Disk{Space: disk.Space{Size: 100, Free: int64(100 - percent)}}.As(role)
+}

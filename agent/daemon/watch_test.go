@@ -152,7 +152,7 @@ func TestWatchContinues(t *testing.T) {
 
 func TestOnlyOwnMeasuredLogTriggersItsTask(t *testing.T) {
 	task := nightlyTasks(t, `cron = "0 2 * * *"`+triggerSettings)[0]
-	full := disk.FromPercent(disk.Log, 98)
+	full := usedDisk(disk.Log, 98)
 	replica := full
 	replica.Replica = true
 	stale := full

@@ -98,7 +98,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		out.gauge(recoverable, 1, target.Name, target.Recoverability.String())
 		out.findings(fleet.Ungroup(target.Findings...))
 		for _, d := range target.Disks {
-			if d.Size > 0 && !d.PercentOnly {
+			if d.Size > 0 {
 				out.gauge(diskSize, float64(d.Size), target.Name, d.RoleNames())
 				out.gauge(diskFree, float64(d.Free), target.Name, d.RoleNames())
 			}

@@ -38,7 +38,7 @@ func evidence(changes ...change) monitor.Evidence {
 
 func failures(n int) change { return func(e *monitor.Evidence) { e.Watch.Failures = n } }
 func dataDisk(percent int) change {
-	return func(e *monitor.Evidence) { e.Watch.Disks = append(e.Watch.Disks, disk.FromPercent(disk.Data, percent)) }
+	return func(e *monitor.Evidence) { e.Watch.Disks = append(e.Watch.Disks, usedDisk(disk.Data, percent)) }
 }
 func spaceUnreadable(e *monitor.Evidence) { e.Watch.Disks[0].Error = "denied" }
 func noDisk(e *monitor.Evidence)          { e.Watch = record.Watch{At: now} }
@@ -217,4 +217,9 @@ func TestOneAnswerForEveryFinding(t *testing.T) {
 			}
 		}
 	}
+}
+
+// usedDisk returns a disk that is so many percent full.
+func usedDisk(role disk.Role, percent int) disk.Disk {
+	return disk.Disk{Space: disk.Space{Size: 100, Free: int64(100 - percent)}}.As(role)
 }

@@ -51,8 +51,8 @@ func (r *throttledReader) Read(b []byte) (int, error) {
 	if r.limiter == nil {
 		return r.src.Read(b)
 	}
-	size := min(max(int(r.limiter.Limit()/16), minReadSize), maxReadSize)
-	n, err := r.src.Read(b[:min(len(b), size)])
+	readSize := min(max(int(r.limiter.Limit()/16), minReadSize), maxReadSize)
+	n, err := r.src.Read(b[:min(len(b), readSize)])
 	// Limiter.WaitN is not used here, because it fails early if the wait would pass the
 	// context's deadline, and its error is then not the context's error.
 	if delay := r.limiter.ReserveN(time.Now(), n).Delay(); delay > 0 && err == nil {

@@ -65,10 +65,9 @@ type Disk struct {
 	Name  string `json:"name,omitempty"` // the directory or ASP of the first role, if known
 	Space
 	// FileSystem tells it from other disks with the same figures. It is empty if unknown.
-	FileSystem  string `json:"file_system,omitempty"`
-	Replica     bool   `json:"replica,omitempty"`      // it has the log of a Native HA replica, which no apply can free
-	PercentOnly bool   `json:"percent_only,omitempty"` // Space is in percent, because the size is unknown
-	Error       string `json:"error,omitempty"`        // why it was not measured; Space is then the last known
+	FileSystem string `json:"file_system,omitempty"`
+	Replica    bool   `json:"replica,omitempty"` // it has the log of a Native HA replica, which no apply can free
+	Error      string `json:"error,omitempty"`   // why it was not measured; Space is then the last known
 
 	Inodes Inodes `json:"inodes,omitzero"`
 	Access Access `json:"access,omitempty"`
@@ -119,11 +118,6 @@ func New(role Role, name string, space Space, err error) Disk {
 		d.Error = err.Error()
 	}
 	return d
-}
-
-// FromPercent returns a disk of which only the usage is known.
-func FromPercent(role Role, percent int) Disk {
-	return Disk{Roles: []Role{role}, Space: Space{Size: 100, Free: int64(100 - percent)}, PercentOnly: true}
 }
 
 // As returns d as the measurement of a role.

@@ -112,10 +112,7 @@ func (d Disk) Subject() finding.Subject {
 }
 
 func (d Disk) filling(target, detail string) finding.Finding {
-	text := fmt.Sprintf("%s is %d%% full", d.describe(), d.Percent())
-	if !d.PercentOnly {
-		text += ", " + humanize.Bytes(d.Free) + " free"
-	}
+	text := fmt.Sprintf("%s is %d%% full, %s free", d.describe(), d.Percent(), humanize.Bytes(d.Free))
 	if len(d.Roles) > 1 || d.Name != "" && !d.Has(Log) && !d.Has(Data) {
 		text += " (" + d.RoleNames() + ")"
 	}

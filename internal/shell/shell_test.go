@@ -1,4 +1,4 @@
-package shell
+package shell_test
 
 import (
 	"os/exec"
@@ -8,6 +8,7 @@ import (
 
 	"pgregory.net/rapid"
 
+	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -43,17 +44,17 @@ func TestWord(t *testing.T) {
 		{"a\ufffdb", "", false}, // replacement character
 		{"a\xffb", "", false},   // invalid UTF-8
 	} {
-		if got, ok := Word(test.word); got != test.want || ok != test.ok {
+		if got, ok := shell.Word(test.word); got != test.want || ok != test.ok {
 			t.Errorf("Word(%q) = %s, %t; want %s, %t", test.word, got, ok, test.want, test.ok)
 		}
 	}
 }
 
 func TestLine(t *testing.T) {
-	if line, ok := Line("usermod", "-aG", "mqm", "r t"); !ok || line != "usermod -aG mqm 'r t'" {
+	if line, ok := shell.Line("usermod", "-aG", "mqm", "r t"); !ok || line != "usermod -aG mqm 'r t'" {
 		t.Errorf("Line = %q, %t; want only the last word quoted", line, ok)
 	}
-	if line, ok := Line("usermod", "-aG", "mqm", "r\x00\x7ft"); ok || line != "" {
+	if line, ok := shell.Line("usermod", "-aG", "mqm", "r\x00\x7ft"); ok || line != "" {
 		t.Errorf("Line with control characters = %q, %t; want it rejected", line, ok)
 	}
 }
@@ -63,7 +64,7 @@ func TestLineRoundTrip(t *testing.T) {
 	testrun.Unix(t)
 	rapid.Check(t, func(t *rapid.T) {
 		words := rapid.SliceOfN(rapid.StringMatching(`[ -~äöü€]{0,20}`), 1, 20).Draw(t, "words")
-		line, ok := Line(words...)
+		line, ok := shell.Line(words...)
 		if !ok {
 			t.Fatalf("%q was rejected", words)
 		}
@@ -80,11 +81,11 @@ func FuzzLine(f *testing.F) {
 		f.Add(seed, "mqm")
 	}
 	f.Fuzz(func(t *testing.T, first, second string) {
-		line, ok := Line(first, second)
-		if ok != (Printable(first) && Printable(second)) || ok == (line == "") {
+		line, ok := shell.Line(first, second)
+		if ok != (shell.Printable(first) && shell.Printable(second)) || ok == (line == "") {
 			t.Fatalf("Line(%q, %q) = %q, %t; want a line if and only if both words are printable", first, second, line, ok)
 		}
-		if strings.ContainsFunc(line, unicode.IsControl) || !Printable(line) {
+		if strings.ContainsFunc(line, unicode.IsControl) || !shell.Printable(line) {
 			t.Fatalf("line %q is not printable", line)
 		}
 	})

@@ -27,7 +27,7 @@ const slowStore = `store "vault" {
 // that was damaged since, must not cost the original.
 func TestSlowApplyReadsCopyAgain(t *testing.T) {
 	if os.Getenv(envIsolated) == "" {
-		testrun.Slow(t)
+		testrun.Integration(t)
 		runIsolated(t)
 		return
 	}

@@ -17,7 +17,7 @@ import (
 // The agent skips the write of a watch only if nothing has changed that status shows.
 func TestEachChangeIsRecorded(t *testing.T) {
 	now := time.Now()
-	healthy := observe.Condition{Disks: disk.List{disk.FromPercent(disk.Log, 50), disk.FromPercent(disk.Data, 10)}, Findings: []finding.Finding{{Severity: finding.Warning}}}
+	healthy := observe.Condition{Disks: disk.List{usedDisk(disk.Log, 50), usedDisk(disk.Data, 10)}, Findings: []finding.Finding{{Severity: finding.Warning}}}
 	stored := withCondition(record.Watch{}, healthy, now, false)
 	for name, change := range map[string]func(*observe.Condition){
 		"nothing":     func(*observe.Condition) {},
@@ -77,10 +77,15 @@ func TestWatchKeepsWhatItCouldNotCheck(t *testing.T) {
 
 func TestDisksStayUntilMeasured(t *testing.T) {
 	log := disk.Disk{Name: "/log", Space: disk.Space{Size: 200, Free: 8}}.As(disk.Log)
-	stored := record.Watch{Disks: disk.List{log, disk.FromPercent(disk.Data, 97)}}
+	stored := record.Watch{Disks: disk.List{log, usedDisk(disk.Data, 97)}}
 	unknown := disk.Disk{Error: disk.NotShown}
 	watch := withCondition(stored, observe.Condition{Disks: disk.List{unknown.As(disk.Log), unknown.As(disk.Data)}}, time.Now(), false)
 	if got := watch.Disks.Merge(); got.Of(disk.Log).Percent() != 96 || got.Of(disk.Data).Percent() != 97 || len(watch.Subjects()) > 0 {
 		t.Errorf("got %+v", watch)
 	}
+}
+
+// usedDisk returns a disk that is so many percent full.
+func usedDisk(role disk.Role, percent int) disk.Disk {
+	return disk.Disk{Space: disk.Space{Size: 100, Free: int64(100 - percent)}}.As(role)
 }

@@ -154,7 +154,8 @@ func runMqhk(ts *testscript.TestScript, args []string) int {
 
 // enterScript calls [Enter] with the directory and the variables of a script.
 func enterScript(ts *testscript.TestScript) (leave func()) {
-	environment := []string{"MQHK_NIGHTLY=" + os.Getenv("MQHK_NIGHTLY")} // for the commands that run during a pause
+	// The lines of the script that run during a pause still need the level of the tests.
+	environment := []string{"MQHK_INTEGRATION=" + os.Getenv("MQHK_INTEGRATION"), "MQHK_NIGHTLY=" + os.Getenv("MQHK_NIGHTLY")}
 	for _, name := range scriptVariables {
 		environment = append(environment, name+"="+ts.Getenv(name))
 	}

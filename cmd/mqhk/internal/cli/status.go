@@ -126,7 +126,7 @@ func writeDisks(out *cliutil.Text, targets []*fleet.Target, all bool) {
 				used = "unknown"
 			}
 			free := humanize.Bytes(d.Free)
-			if d.Error != "" || d.PercentOnly {
+			if d.Error != "" {
 				free = "-"
 			}
 			table.Row(target.Name, d.RoleNames(), used, free, cmp.Or(d.Name, "-"))

@@ -377,7 +377,6 @@ func TestLikeUsesImageSettings(t *testing.T) {
 }
 
 func TestRecommendation(t *testing.T) {
-	testrun.Integration(t)
 	simple := policyResult{candidate: candidate{Policy: "simple"}, PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
 	for _, test := range []struct {
 		other policyResult
