@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/stall"
@@ -218,7 +219,8 @@ func (s *Session) mayHaveCopiesIn(ctx context.Context, storeName string) bool {
 }
 
 func (s *Session) pruneFailure(failure error) finding.Finding {
-	return finding.ForTarget(s.target.Name, finding.TaskFailed, "the prune failed: %v", failure).About(ledger.PruneCommand).
+	reasons := strings.ReplaceAll(failure.Error(), "\n", "; ") // there is a line for each copy that failed
+	return finding.ForTarget(s.target.Name, finding.TaskFailed, "the prune failed: %s", reasons).About(ledger.PruneCommand).
 		WithRemedy("Correct the cause, and run `mqhk archive prune {target} --apply`.").CompleteRemedy(s.target)
 }
 

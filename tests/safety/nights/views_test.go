@@ -96,8 +96,7 @@ func (s *site) checkHistory() {
 		booked := run.total()
 		s.expect("history", "deleted", line, s.parseAmount(find(deletedInHistory, line, 1)), booked.deleted)
 		s.expect("history", "other files", line, s.parseAmount(find(filesInHistory, line, 1)), booked.files)
-		mayBeSaved := amount{0, booked.files.max} // they are in documents, which the books do not open
-		s.expect("history", "archived", line, s.parseAmount(find(archivedInHistory, line, 1)), booked.archived.plus(mayBeSaved))
+		s.expect("history", "archived", line, s.parseAmount(find(archivedInHistory, line, 1)), booked.archived)
 		s.expect("history", "freed", line, s.parseAmount(find(freedInHistory, line, 1)), booked.allBytesFreed())
 	}
 	s.checkDeletions()

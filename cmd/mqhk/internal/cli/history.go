@@ -187,7 +187,9 @@ func formatApplyCounts(counts history.ActionCounts, totals record.Totals) string
 	add(segments, fmt.Sprintf("%d of %d deleted", counts.DeletedSegments(), segments))
 	add(totals.RemovedByMQ, fmt.Sprintf("%d removed by MQ", totals.RemovedByMQ))
 	add(counts.DeletedFiles, humanize.Count(counts.DeletedFiles, "other file")+" deleted")
-	add(counts.Archived, fmt.Sprintf("%d archived", counts.Archived))
+	add(totals.Archive, fmt.Sprintf("%d archived", totals.Archive))
+	savedFiles := counts.Archived - totals.Archive
+	add(savedFiles, humanize.Count(savedFiles, "other file")+" saved")
 	add(counts.Released, fmt.Sprintf("%d released to MQ", counts.Released))
 	if counts.BytesFreed > 0 {
 		parts = append(parts, humanize.Bytes(counts.BytesFreed)+" freed")
