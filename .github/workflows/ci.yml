@@ -31,16 +31,14 @@ jobs:
       - run: git config --system --add safe.directory "$GITHUB_WORKSPACE"
       - run: bash .ci/run
 
-  # The tests that need other programs than Go skip themselves on these systems.
+  # The test command of the README, and all test scripts. The other integration tests need Linux.
   test:
     strategy:
       fail-fast: false
       matrix:
         os: [windows-2025, macos-15]
     runs-on: ${{ matrix.os }}
-    timeout-minutes: 120
-    env:
-      MQHK_INTEGRATION: 1
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v5
         with:
@@ -48,4 +46,7 @@ jobs:
       - uses: actions/setup-go@v6
         with:
           go-version: "1.26"
-      - run: go test -timeout 1h ./...
+      - run: go test ./...
+      - run: go test -timeout 30m ./tests/... -run TestScripts
+        env:
+          MQHK_INTEGRATION: 1

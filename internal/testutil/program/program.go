@@ -11,12 +11,10 @@ import (
 
 // Require returns the path of the named program, which it looks for in PATH and then in
 // the directories that match the glob patterns. It makes the test a [testrun.Integration]
-// test, and fails it if the program is missing. Only Linux has all the programs, so the test is
-// skipped on other systems.
+// test, and fails it if the program is missing.
 func Require(tb testing.TB, name string, dirPatterns ...string) string {
 	tb.Helper()
 	testrun.Integration(tb)
-	testrun.Linux(tb)
 	if path, err := exec.LookPath(name); err == nil {
 		return path
 	}

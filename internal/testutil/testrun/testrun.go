@@ -140,8 +140,8 @@ func Unix(tb testing.TB) {
 	}
 }
 
-// Linux skips a test on other systems. It is for tests that need the programs of Linux, such as
-// those that run mqhk's scripts for an MQ host on this machine.
+// Linux skips a test on other systems. It is for tests that run mqhk's scripts for an MQ
+// host on this machine. They are not written for the tools of macOS.
 func Linux(tb testing.TB) {
 	if runtime.GOOS != "linux" {
 		tb.Helper()
