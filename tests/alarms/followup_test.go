@@ -36,7 +36,8 @@ func (s *storeTaskSite) followUpOutage(at time.Time, isBusy bool, agents ...*dae
 	estate := filepath.Join(s.dir, "estate")
 	check(os.Rename(estate, estate+".away"))
 	first.Clock.Now = func() time.Time { return at }
-	_, err := first.Run(s.Context(), daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: at.Format(time.RFC3339), Start: at})
+	scheduled, _ := task.Schedule.Next(at) // only a run at a time of the schedule is made up
+	_, err := first.Run(s.Context(), daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: at.Format(time.RFC3339), At: scheduled.At, Start: at})
 	check(err)
 	check(os.Rename(estate+".away", estate))
 	_, err = first.Watch(s.Context(), task.Targets[0], time.Minute)
