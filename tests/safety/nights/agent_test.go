@@ -3,6 +3,7 @@ package nights
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/metrics"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/web"
@@ -111,6 +113,10 @@ func (a *agent) attach(d *daemon.Daemon) {
 		rec, err := run(ctx, scheduled)
 		if err != nil || len(rec.Targets) == 0 {
 			return rec, err
+		}
+		_, err = d.Ledger().Run(ctx, rec.Run.ID)
+		if scheduled.Kind == daemon.Recheck && errors.Is(err, ledger.ErrNoRun) {
+			return rec, nil // a recheck that finds nothing new is not recorded, so no view shows it
 		}
 		return rec, a.call(func() { a.bookRun(rec, before) })
 	}
