@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"database/sql"
 	"errors"
 	"fmt"
 	"slices"
@@ -36,6 +37,11 @@ type Hold struct {
 	TargetTime time.Time `json:"target_time,omitzero"`
 	StartID    string    `json:"start_id,omitempty"`
 }
+
+// IsSame reports whether two entries of targets with the same log are one hold; see [Ledger.SameLog].
+func (h Hold) IsSame(other Hold) bool { return h.identity().isSame(other.identity()) }
+
+func (h Hold) identity() entryIdentity { return entryIdentity{h.ID, h.Key} }
 
 // Expired reports whether the hold has ended at now, by the agent's clock.
 func (h Hold) Expired(now time.Time) bool { return !h.Until.IsZero() && !now.Before(h.Until) }
@@ -86,15 +92,19 @@ func (h Hold) validate() error {
 	return validateSegmentName(h.Library, h.Segment)
 }
 
-// HoldTarget returns the target of a hold, whether it is active or not.
+// HoldTarget returns the target of a hold, whether it is active or not. It returns ErrNoHold if
+// the ID is not that of a hold.
 func (l *Ledger) HoldTarget(ctx context.Context, id int64) (target string, err error) {
-	err = l.db.QueryRowContext(ctx, "SELECT target FROM audit_log WHERE seq = ?", id).Scan(&target)
+	err = l.db.QueryRowContext(ctx, "SELECT target FROM audit_log WHERE seq = ? AND kind = ?", id, kindHold).Scan(&target)
+	if errors.Is(err, sql.ErrNoRows) {
+		return "", ErrNoHold
+	}
 	return target, err
 }
 
-// LiftHold ends a hold. It returns ErrNoHold if the hold does not exist or was already
-// lifted.
-func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
+// LiftHold ends a hold, with its entries on the targets in sameLog. It returns ErrNoHold if the
+// entry with the given ID does not exist or was already lifted.
+func (l *Ledger) LiftHold(ctx context.Context, id int64, by string, sameLog ...string) error {
 	op := fmt.Sprintf("lifting hold %d", id)
 	if err := validateField("by", by, optionalField); err != nil {
 		return fmt.Errorf("%s: %w", op, err)
@@ -107,7 +117,20 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 		case len(found) == 0:
 			return ErrNoHold
 		}
-		return w.lift(found[0].Target, id, liftBody{By: by})
+		holds, err := readEntries(w.ctx, w.tx, found[0].Target, sameLog, activeHolds)
+		if err != nil {
+			return err
+		}
+		named := holds[slices.IndexFunc(holds, func(h Hold) bool { return h.ID == id })]
+		for _, h := range holds {
+			if !h.IsSame(named) {
+				continue
+			}
+			if err := w.lift(h.Target, h.ID, liftBody{By: by}); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	if err != nil {
 		return err
@@ -115,13 +138,13 @@ func (l *Ledger) LiftHold(ctx context.Context, id int64, by string) error {
 	return l.updateHead(ctx)
 }
 
-// LiftHoldsAfterStart lifts the target's UntilStart holds that were added before the
+// LiftHoldsAfterStart lifts the UntilStart holds of target and sameLog that were added before the
 // queue manager started. started is that start time, by the target's clock, and startID
 // identifies the start. It returns the lifted holds, oldest first.
 //
 // The caller must be sure that startup has completed: lifting a hold too early allows the
 // deletion of segments that recovery is still reading.
-func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started time.Time, startID, by string) ([]Hold, error) {
+func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started time.Time, startID, by string, sameLog ...string) ([]Hold, error) {
 	op := "lifting the holds on " + target + " after its start"
 	if err := validateField("by", by, optionalField); err != nil {
 		return nil, fmt.Errorf("%s: %w", op, err)
@@ -129,7 +152,7 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 	var lifted []Hold
 	err := l.update(ctx, op, func(w *writeTx) error {
 		lifted = nil
-		holds, err := activeHolds(w.ctx, w.tx, target)
+		holds, err := readEntries(w.ctx, w.tx, target, sameLog, activeHolds)
 		if err != nil {
 			return err
 		}
@@ -140,7 +163,7 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 			if !h.UntilStart || sameStart || !since.Before(started) {
 				continue
 			}
-			if err := w.lift(target, h.ID, liftBody{By: by, Started: normalizeTime(started)}); err != nil {
+			if err := w.lift(h.Target, h.ID, liftBody{By: by, Started: normalizeTime(started)}); err != nil {
 				return err
 			}
 			lifted = append(lifted, h)
@@ -150,7 +173,7 @@ func (l *Ledger) LiftHoldsAfterStart(ctx context.Context, target string, started
 	if err != nil || len(lifted) == 0 {
 		return nil, err
 	}
-	return lifted, l.updateHead(ctx)
+	return distinct(lifted), l.updateHead(ctx)
 }
 
 // liftBody is the body of a lift row, the audit log row that ends a hold or note.
@@ -171,13 +194,13 @@ const activeHoldSQL = "kind = '" + kindHold + "' AND NOT EXISTS (SELECT 1 FROM a
 
 // Holds returns the target's holds that have not been lifted, oldest first. It includes
 // expired holds, because the ledger does not know the time of a simulated target; see
-// [Unexpired].
-func (l *Ledger) Holds(ctx context.Context, target string) ([]Hold, error) {
-	holds, err := activeHolds(ctx, l.db, target)
+// [Unexpired]. It adds the holds that only the targets in sameLog have; see [Ledger.SameLog].
+func (l *Ledger) Holds(ctx context.Context, target string, sameLog ...string) ([]Hold, error) {
+	holds, err := readEntries(ctx, l.db, target, sameLog, activeHolds)
 	if err != nil {
 		return nil, fmt.Errorf("reading the holds of %s: %w", target, err)
 	}
-	return holds, nil
+	return distinct(holds), nil
 }
 
 func activeHolds(ctx context.Context, q querier, target string) ([]Hold, error) {

@@ -65,12 +65,12 @@ func (l *Ledger) knownSegments(ctx context.Context, target string) (map[string][
 // knownSegmentsOfLog returns the known segments of a target, and adds those that only the other
 // targets with its log have. sidecar is the file beside that log.
 func (l *Ledger) knownSegmentsOfLog(ctx context.Context, target string, sidecar Sidecar, sameLog []string) ([]recovery.KnownSegment, error) {
-	all, err := l.knownSegmentsFor(ctx, target, target, sidecar)
+	all, err := l.knownSegmentsFor(ctx, target, target, sidecar, sameLog)
 	if err != nil {
 		return nil, err
 	}
 	for _, name := range sameLog {
-		known, err := l.knownSegmentsFor(ctx, name, target, sidecar)
+		known, err := l.knownSegmentsFor(ctx, name, target, sidecar, sameLog)
 		if err != nil {
 			return nil, err
 		}
@@ -85,12 +85,12 @@ func (l *Ledger) knownSegmentsOfLog(ctx context.Context, target string, sidecar 
 
 // knownSegmentsFor returns the known segments that are stored for one target, with the IDs that their
 // holds have on the target reader. Even a target's own rows may be from a run on another instance.
-func (l *Ledger) knownSegmentsFor(ctx context.Context, stored, reader string, sidecar Sidecar) ([]recovery.KnownSegment, error) {
+func (l *Ledger) knownSegmentsFor(ctx context.Context, stored, reader string, sidecar Sidecar, sameLog []string) ([]recovery.KnownSegment, error) {
 	byManager, err := l.knownSegments(ctx, stored)
 	if err != nil || len(byManager) == 0 {
 		return nil, err
 	}
-	merged, err := l.Merge(ctx, reader, sidecar)
+	merged, err := l.Merge(ctx, reader, sidecar, sameLog...)
 	if err != nil {
 		return nil, err
 	}

@@ -53,6 +53,11 @@ type Note struct {
 	Ended    NoteEnd   `json:"-"`            // zero while the note is active
 }
 
+// IsSame reports whether two entries of targets with the same log are one note; see [Ledger.SameLog].
+func (n Note) IsSame(other Note) bool { return n.identity().isSame(other.identity()) }
+
+func (n Note) identity() entryIdentity { return entryIdentity{n.ID, n.Key} }
+
 // NoteEnd records that a note no longer applies, for example because the backup has
 // expired.
 type NoteEnd struct {
@@ -111,8 +116,9 @@ func (n Note) validate() error {
 
 // EndNote ends a note, for example when a backup expires and no longer needs the log. by
 // names the person who ends it, and text is their comment. It returns ErrNoNote if the
-// target has no such active note. The note remains in the audit log.
-func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text string) error {
+// target has no such active note. The note remains in the audit log. Its entries on the
+// targets in sameLog end too.
+func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text string, sameLog ...string) error {
 	op := fmt.Sprintf("ending note %d of %s", id, target)
 	text = strings.TrimSpace(text)
 	for name, value := range map[string]string{"by": by, "text": text} {
@@ -121,14 +127,23 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 		}
 	}
 	err := l.update(ctx, op, func(w *writeTx) error {
-		found, err := queryAll(w.ctx, w.tx, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE seq = ? AND target = ? AND "+activeNoteSQL, id, target)
-		switch {
-		case err != nil:
+		notes, err := readEntries(w.ctx, w.tx, target, sameLog, activeNotes)
+		if err != nil {
 			return err
-		case len(found) == 0:
+		}
+		i := slices.IndexFunc(notes, func(n Note) bool { return n.ID == id })
+		if i < 0 {
 			return ErrNoNote
 		}
-		return w.lift(target, id, liftBody{By: by, Text: text})
+		for _, n := range notes {
+			if !n.IsSame(notes[i]) {
+				continue
+			}
+			if err := w.lift(n.Target, n.ID, liftBody{By: by, Text: text}); err != nil {
+				return err
+			}
+		}
+		return nil
 	})
 	if err != nil {
 		return err
@@ -139,16 +154,21 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 // activeNoteSQL selects the notes to which no lift row refers.
 const activeNoteSQL = "kind = '" + kindNote + "' AND NOT EXISTS (SELECT 1 FROM audit_log o WHERE o.kind = '" + kindLift + "' AND o.ref_seq = audit_log.seq)"
 
-// Notes returns the target's active notes, oldest first.
-func (l *Ledger) Notes(ctx context.Context, target string) ([]Note, error) {
-	return l.readNotes(ctx, target, activeNoteSQL)
+// Notes returns the target's active notes, oldest first. It adds the notes that only the targets in
+// sameLog have; see [Ledger.SameLog].
+func (l *Ledger) Notes(ctx context.Context, target string, sameLog ...string) ([]Note, error) {
+	notes, err := readEntries(ctx, l.db, target, sameLog, activeNotes)
+	if err != nil {
+		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
+	}
+	return distinct(notes), nil
 }
 
 // AllNotes returns the target's active and ended notes, oldest first.
 func (l *Ledger) AllNotes(ctx context.Context, target string) ([]Note, error) {
-	notes, err := l.readNotes(ctx, target, "kind = '"+kindNote+"'")
+	notes, err := readBodies(ctx, l.db, target, "kind = '"+kindNote+"'", copyNoteColumns)
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
 	}
 	endRows, err := queryAll(ctx, l.db, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE target = ? AND kind = '"+kindLift+"'", target)
 	if err != nil {
@@ -177,24 +197,23 @@ func copyNoteColumns(n *Note, r row) {
 	n.Target = r.Target
 }
 
-func (l *Ledger) readNotes(ctx context.Context, target, condition string) ([]Note, error) {
-	notes, err := readBodies(ctx, l.db, target, condition, copyNoteColumns)
-	if err != nil {
-		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
-	}
-	return notes, nil
-}
-
-// NotesToEnd selects the note with the given ID from a list of active notes and, with older, the
-// older notes of its kind and target. It changes the list, and returns nil if the note is not in it.
-func NotesToEnd(notes []Note, id int64, older bool) []Note {
+// NotesToEnd selects the note with the given ID from a list of active entries and, with older, the
+// older notes of its kind and log. oneLog names targets that all have the same log. It returns one
+// entry for each note, oldest first, or nil if the ID is not in the list.
+func NotesToEnd(notes []Note, id int64, older bool, oneLog ...string) []Note {
 	i := slices.IndexFunc(notes, func(n Note) bool { return n.ID == id })
 	if i < 0 {
 		return nil
 	}
 	last := notes[i]
-	return slices.DeleteFunc(notes[:i+1], func(n Note) bool {
+	selected := []Note{last}
+	for _, n := range notes {
+		hasSameLog := n.Target == last.Target || slices.Contains(oneLog, n.Target) && slices.Contains(oneLog, last.Target)
 		// After imports from several hosts, a newer note can have a lower ID.
-		return n.ID != id && (!older || n.Target != last.Target || n.Kind != last.Kind || n.At.After(last.At))
-	})
+		isOlder := n.ID < id && !n.At.After(last.At)
+		if older && isOlder && hasSameLog && n.Kind == last.Kind {
+			selected = append(selected, n)
+		}
+	}
+	return distinct(selected)
 }

@@ -12,12 +12,12 @@ import (
 )
 
 // Merge returns s with the active holds and notes of both s and the ledger. Those that
-// only s has have no ID. It changes nothing, and l may be nil.
-func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar) (Sidecar, error) {
+// only s has have no ID. It changes nothing, and l may be nil. For sameLog, see [Ledger.SameLog].
+func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar, sameLog ...string) (Sidecar, error) {
 	if l == nil {
 		return s, nil
 	}
-	m, err := merge(ctx, l.db, target, s)
+	m, err := merge(ctx, l.db, target, sameLog, s)
 	if err != nil {
 		return s, fmt.Errorf("reading the holds and notes of %s: %w", target, err)
 	}
@@ -47,13 +47,13 @@ func (l *Ledger) UnsharedEntry(ctx context.Context, target string, s Sidecar, no
 
 // Adopt adds the holds and notes that only s has to the ledger, so that they can be listed
 // and ended here. It ends those that s has ended, and records each as an [EndedEntry],
-// unless it was ended in this ledger.
-func (l *Ledger) Adopt(ctx context.Context, target string, s Sidecar) error {
-	m, err := merge(ctx, l.db, target, s)
+// unless it was ended in this ledger. They end on the targets in sameLog too.
+func (l *Ledger) Adopt(ctx context.Context, target string, s Sidecar, sameLog ...string) error {
+	m, err := merge(ctx, l.db, target, sameLog, s)
 	if err != nil || len(m.added)+len(m.ended) == 0 {
 		return err
 	}
-	err = l.update(ctx, "adopting the holds and notes of "+target, func(w *writeTx) error { return w.adopt(target, s) })
+	err = l.update(ctx, "adopting the holds and notes of "+target, func(w *writeTx) error { return w.adopt(target, sameLog, s) })
 	if err != nil {
 		return err
 	}
@@ -67,8 +67,8 @@ const adoptedTask = "(adopted)"
 // expire. An entry that is not adopted is honoured all the same.
 const maxAdoptedPerDay = 1000
 
-func (w *writeTx) adopt(target string, s Sidecar) error {
-	m, err := merge(w.ctx, w.tx, target, s)
+func (w *writeTx) adopt(target string, sameLog []string, s Sidecar) error {
+	m, err := merge(w.ctx, w.tx, target, sameLog, s)
 	if err != nil {
 		return err
 	}
@@ -85,7 +85,7 @@ func (w *writeTx) adopt(target string, s Sidecar) error {
 		if e.IsSuperseded { // it counts again if the later note ends
 			continue
 		}
-		if err := w.lift(target, e.ID, liftBody{By: cmp.Or(e.By, "another ledger")}); err != nil {
+		if err := w.lift(e.target, e.ID, liftBody{By: cmp.Or(e.By, "another ledger")}); err != nil {
 			return err
 		}
 	}
@@ -116,17 +116,20 @@ type EndedEntry struct {
 	// IsSuperseded is set for a replayed note that a later one has replaced.
 	IsSuperseded bool `json:"is_superseded,omitempty"`
 
-	seq int64  // 0 until it is recorded
-	key string // empty once it is recorded
+	seq    int64  // 0 until it is recorded
+	key    string // empty once it is recorded
+	target string // likewise
 }
 
+func (e EndedEntry) identity() entryIdentity { return entryIdentity{e.ID, e.key} }
+
 // unexplainedEndings omits the entries that this ledger has ended itself, under another target. The
-// instances of a queue manager adopt each other's entries.
+// instances of a queue manager adopt each other's entries. It returns one entry for each hold or note.
 func unexplainedEndings(ctx context.Context, q querier, ended []EndedEntry) ([]EndedEntry, error) {
 	if len(ended) == 0 {
 		return nil, nil
 	}
-	ended = slices.Clone(ended)
+	ended = distinct(slices.Clone(ended))
 	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
 		var body []byte
 		if err := rows.Scan(&body); err != nil {
@@ -145,12 +148,14 @@ func unexplainedEndings(ctx context.Context, q querier, ended []EndedEntry) ([]E
 
 // UnreportedEndings returns the entries that a sidecar has ended, or that s would end, except
 // those that were passed to [Ledger.MarkReported].
-func (l *Ledger) UnreportedEndings(ctx context.Context, target string, s Sidecar) ([]EndedEntry, error) {
-	recorded, err := readBodies(ctx, l.db, target, "kind = '"+kindEnded+"' AND "+notClearedSQL, func(e *EndedEntry, r row) { e.seq = r.Seq })
+func (l *Ledger) UnreportedEndings(ctx context.Context, target string, s Sidecar, sameLog ...string) ([]EndedEntry, error) {
+	recorded, err := readEntries(ctx, l.db, target, sameLog, func(ctx context.Context, q querier, name string) ([]EndedEntry, error) {
+		return readBodies(ctx, q, name, "kind = '"+kindEnded+"' AND "+notClearedSQL, func(e *EndedEntry, r row) { e.seq = r.Seq })
+	})
 	if err != nil {
 		return nil, err
 	}
-	m, err := merge(ctx, l.db, target, s)
+	m, err := merge(ctx, l.db, target, sameLog, s)
 	if err != nil {
 		return nil, err
 	}
@@ -186,12 +191,12 @@ type addedEntry struct {
 	body any
 }
 
-func merge(ctx context.Context, q querier, target string, s Sidecar) (*merger, error) {
-	holds, err := activeHolds(ctx, q, target)
+func merge(ctx context.Context, q querier, target string, sameLog []string, s Sidecar) (*merger, error) {
+	holds, err := readEntries(ctx, q, target, sameLog, activeHolds)
 	if err != nil {
 		return nil, err
 	}
-	notes, err := activeNotes(ctx, q, target)
+	notes, err := readEntries(ctx, q, target, sameLog, activeNotes)
 	if err != nil {
 		return nil, err
 	}
@@ -199,17 +204,19 @@ func merge(ctx context.Context, q querier, target string, s Sidecar) (*merger, e
 	m.result.Ended = slices.Clone(s.Ended)
 	m.result.Endings = make(map[string]Ending)
 	maps.Copy(m.result.Endings, s.Endings)
-	m.result.Holds = slices.DeleteFunc(holds, func(h Hold) bool {
-		return m.end(h.Key, EndedEntry{ID: h.ID, Kind: kindHold, Text: h.Reason, Until: h.Until})
+	holds = slices.DeleteFunc(holds, func(h Hold) bool {
+		return m.end(h.Key, EndedEntry{ID: h.ID, Kind: kindHold, Text: h.Reason, Until: h.Until, target: h.Target})
 	})
-	m.result.Notes = slices.DeleteFunc(notes, func(n Note) bool {
-		return m.end(n.Key, EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text})
+	notes = slices.DeleteFunc(notes, func(n Note) bool {
+		return m.end(n.Key, EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text, target: n.Target})
 	})
+	m.result.Holds = distinct(holds)
+	m.result.Notes = distinct(notes)
 	if len(s.Holds)+len(s.Notes) == 0 {
 		return m, nil
 	}
 
-	m.known, err = readEntryStates(ctx, q, target)
+	m.known, err = readEntryStates(ctx, q, target, sameLog)
 	if err != nil {
 		return nil, err
 	}
@@ -243,11 +250,11 @@ func (m *merger) end(key string, entry EndedEntry) bool {
 func (m *merger) add(kind, key string, body any) bool {
 	state, isKnown := m.known[key]
 	switch {
-	case !isKnown:
+	case !isKnown, state.active > 0 && !state.isOnTarget && !slices.Contains(m.result.Ended, key):
 		m.added = append(m.added, addedEntry{kind, body})
-	case state.ending != nil && !slices.Contains(m.result.Ended, key):
+	case state.active == 0 && !slices.Contains(m.result.Ended, key):
 		m.result.Ended = append(m.result.Ended, key)
-		m.result.Endings[key] = *state.ending
+		m.result.Endings[key] = state.ending
 	}
 	return !isKnown
 }
@@ -269,20 +276,25 @@ func (m *merger) findSuperseded(before map[string]Note) {
 
 const entrySQL = "kind IN ('" + kindHold + "', '" + kindNote + "')"
 
-// entryState is what the ledger has recorded about a hold or note.
+// entryState is what the ledger has recorded about a hold or note, on all targets with its log.
 type entryState struct {
-	isAdopted    bool
+	isOnTarget   bool // not only on the other targets
+	isAdopted    bool // it was made in another ledger
 	isSuperseded bool
-	ending       *Ending // nil while it is active
+	active       int // how many of its entries are active
+	ending       Ending
 }
 
-// readEntryStates returns the state of every hold and note of a target, by key.
-func readEntryStates(ctx context.Context, q querier, target string) (map[string]*entryState, error) {
-	rows, err := queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE target = ? AND kind IN (?, ?, ?, ?) ORDER BY seq",
-		target, kindHold, kindNote, kindLift, kindEnded)
+// readEntryStates returns the state of every hold and note of a target's log, by key.
+func readEntryStates(ctx context.Context, q querier, target string, sameLog []string) (map[string]*entryState, error) {
+	rows, err := readEntries(ctx, q, target, sameLog, func(ctx context.Context, q querier, name string) ([]row, error) {
+		return queryAll(ctx, q, scanRow, "SELECT "+rowColumns+" FROM audit_log WHERE target = ? AND kind IN (?, ?, ?, ?) ORDER BY seq",
+			name, kindHold, kindNote, kindLift, kindEnded)
+	})
 	if err != nil {
 		return nil, err
 	}
+	slices.SortFunc(rows, func(a, b row) int { return cmp.Compare(a.Seq, b.Seq) })
 	byKey := make(map[string]*entryState)
 	byID := make(map[int64]*entryState)
 	for _, r := range rows {
@@ -297,12 +309,17 @@ func readEntryStates(ctx context.Context, q querier, target string) (map[string]
 		state := byID[r.RefSeq]
 		switch {
 		case r.Kind == kindHold, r.Kind == kindNote:
-			state = &entryState{isAdopted: r.Task == adoptedTask}
-			byKey[body.Key] = state
+			if byKey[body.Key] == nil {
+				byKey[body.Key] = &entryState{isAdopted: r.Task == adoptedTask}
+			}
+			state = byKey[body.Key]
+			state.isOnTarget = state.isOnTarget || r.Target == target
+			state.active++
 			byID[r.Seq] = state
 		case state == nil: // a damaged ledger, which its verification reports
 		case r.Kind == kindLift:
-			state.ending = &Ending{By: body.By, At: r.timestamp()}
+			state.active--
+			state.ending = Ending{By: body.By, At: r.timestamp()}
 		default:
 			state.isSuperseded = body.IsSuperseded
 		}

@@ -30,6 +30,12 @@ func (w *Watch) SetPeer(target string, peer Peer) {
 	w.Peers[target] = peer
 }
 
+// OtherInstances returns the peers that are not clones. They have the same log, or may yet prove to have it.
+func (w Watch) OtherInstances() []string {
+	names := slices.Sorted(maps.Keys(w.Peers))
+	return slices.DeleteFunc(names, func(name string) bool { return w.Peers[name].IsClone })
+}
+
 // IsActive reports whether the last attempt found the active instance on this target.
 func (w Watch) IsActive() bool { return w.IsRunning() && !w.Standby }
 

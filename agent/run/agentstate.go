@@ -90,24 +90,17 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	if isAboutLog && s.SameLog != nil && s.target != nil {
 		sameLog = s.SameLog(ctx, s.target)
 	}
-	// The holds and notes of those targets count like the ones in the file. They are missing from it
-	// if their target could not be reached when they were added.
-	for _, name := range sameLog {
-		if err == nil {
-			sidecar, err = s.Ledger.Merge(ctx, name, sidecar)
-		}
-	}
 	switch {
 	case q.Language == mq.Hold: // this query alone reports an unreadable file, which blocks deletion
 		if err == nil {
-			sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar)
+			sidecar, err = s.Ledger.Merge(ctx, target.Name, sidecar, sameLog...)
 		}
 		if err != nil {
 			return mq.Response{}, err
 		}
 		return s.holdsResponse(ctx, sidecar.Holds)
-	case q.Language == mq.Note && len(sidecar.Notes)+len(sidecar.Ended) > 0:
-		merged, err := s.Ledger.Merge(ctx, target.Name, sidecar)
+	case q.Language == mq.Note && len(sidecar.Notes)+len(sidecar.Ended)+len(sameLog) > 0:
+		merged, err := s.Ledger.Merge(ctx, target.Name, sidecar, sameLog...)
 		if err != nil {
 			return mq.Response{}, err
 		}

@@ -18,7 +18,7 @@ import (
 // adopted the file.
 func (r *runner) warnOfEndings(ctx context.Context, target mq.Target, sidecar ledger.Sidecar, results []result) []ledger.EndedEntry {
 	i := slices.IndexFunc(results, func(res result) bool { return res.record.Name == target.Name })
-	entries, err := r.Ledger.UnreportedEndings(ctx, target.Name, sidecar)
+	entries, err := r.Ledger.UnreportedEndings(ctx, target.Name, sidecar, r.SameLogs.Found(target.Name)...)
 	if err != nil || len(entries) == 0 || i < 0 { // the entries stay for the next run
 		return nil
 	}

@@ -199,6 +199,7 @@ func (r *runner) updateHolds(ctx context.Context, target mq.Target, cache *query
 	}
 	if r.isRecorded {
 		sidecar, _ := operation.ReadSidecar(ctx, cache.Source(), target.ManagerName()) // the plan reports an error
+		r.SameLogs.Find(ctx, cache.Source(), target)
 		r.AdoptSidecar(ctx, target, sidecar)
 	}
 	return nil
@@ -209,7 +210,8 @@ func (r *runner) updateHolds(ctx context.Context, target mq.Target, cache *query
 // restore, because the start has then read those segments. If the start time is unknown,
 // the holds remain until they expire or an operator lifts them.
 func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *querycache.Cache) error {
-	holds, err := r.Ledger.Holds(ctx, target.Name)
+	sameLog := r.SameLogs.Find(ctx, cache.Source(), target)
+	holds, err := r.Ledger.Holds(ctx, target.Name, sameLog...)
 	if err != nil || !slices.ContainsFunc(holds, func(h ledger.Hold) bool { return h.UntilStart }) {
 		return err
 	}
@@ -217,7 +219,7 @@ func (r *runner) liftRestoreHolds(ctx context.Context, target mq.Target, cache *
 	if !ok {
 		return ctx.Err()
 	}
-	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, observe.ReadStartID(ctx, cache.View(), target), r.Owner())
+	lifted, err := r.Ledger.LiftHoldsAfterStart(ctx, target.Name, started, observe.ReadStartID(ctx, cache.View(), target), r.Owner(), sameLog...)
 	for _, h := range lifted {
 		r.Log.Info("hold lifted: the queue manager was started after the restore", "target", target.Name,
 			"segment", h.Segment, "reason", h.Reason, "since", h.Since, "started", started)

@@ -215,7 +215,7 @@ func (r *runner) heldTarget(ctx context.Context, j job, dataDir string, cache *q
 				return "", err
 			}
 		}
-		sidecar, err = r.Ledger.Merge(ctx, t.Name, sidecar)
+		sidecar, err = r.MergeSidecar(ctx, t.Name, sidecar)
 		if err != nil || len(ledger.Unexpired(sidecar.Holds, now)) > 0 {
 			return t.Name, err
 		}

@@ -66,7 +66,7 @@ func (o Options) holdsEndIn(ctx context.Context, j job) time.Duration {
 	if o.Ledger == nil {
 		return 0
 	}
-	holds, err := o.Ledger.Holds(ctx, j.target.Name)
+	holds, err := o.Holds(ctx, j.target.Name)
 	if err != nil || len(holds) == 0 {
 		return 0
 	}

@@ -25,6 +25,7 @@ import (
 // the intended effect.
 type Receipt struct {
 	Hold     Hold          `json:"hold,omitzero"`
+	Lifted   []ledger.Hold `json:"lifted,omitempty"`
 	Notes    []ledger.Note `json:"notes,omitempty"`
 	Ledger   string        `json:"ledger"` // directory or database
 	Warnings []string      `json:"warnings,omitempty"`
@@ -151,15 +152,20 @@ func (s *Session) warnIfLedgerBroken(ctx context.Context) {
 	}
 }
 
-// readHolds returns the holds that have not been lifted.
+// readHolds returns the holds on the logs of the targets that have not been lifted.
 func (s *Session) readHolds(ctx context.Context, targets []mq.Target) ([]Hold, error) {
 	holds := []Hold{}
+	isListed := map[int64]bool{}
 	for _, target := range targets {
-		recorded, err := s.state.Ledger.Holds(ctx, target.Name)
+		recorded, err := operation.Env{Ledger: s.state.Ledger}.Holds(ctx, target.Name)
 		if err != nil {
 			return nil, ClassifyLedgerError(err)
 		}
 		for _, h := range recorded {
+			if isListed[h.ID] { // for another target with the same log
+				continue
+			}
+			isListed[h.ID] = true
 			now, err := s.targets.now(ctx, target)
 			if err != nil {
 				return nil, err
@@ -176,18 +182,46 @@ func (s *Session) ActiveHolds(ctx context.Context, targets ...mq.Target) ([]Hold
 	return slices.DeleteFunc(holds, func(h Hold) bool { return !h.Active }), err
 }
 
-// LiftHold ends a hold.
-func (s *Service) LiftHold(ctx context.Context, id int64) error {
-	return s.updateLedger(ctx, func(l *ledger.Ledger) error {
-		if err := l.LiftHold(ctx, id, CurrentUser()); err != nil {
-			return fmt.Errorf("in the ledger in %s: %w", l.Location(), err)
+// LiftHold ends a hold on all targets with its log. It returns the entries that it lifted.
+func (s *Service) LiftHold(ctx context.Context, id int64) (Receipt, error) {
+	var r Receipt
+	err := s.updateLedger(ctx, func(l *ledger.Ledger) error {
+		r.Ledger = l.Location()
+		target, err := l.HoldTarget(ctx, id)
+		if err != nil {
+			return fmt.Errorf("in the ledger in %s: lifting hold %d: %w", r.Ledger, id, err)
 		}
-		name, err := l.HoldTarget(ctx, id)
-		if sess, _, err := s.openForEntry(ctx, Source{}, name); err == nil { // otherwise the next apply shares it
-			sess.shareEnd(ctx, l)
+		all, err := readInstances(ctx, l, target)
+		if err != nil {
+			return err
 		}
-		return err
+		before, err := readEach(ctx, all.names(), l.Holds)
+		if err != nil {
+			return err
+		}
+		if err := l.LiftHold(ctx, id, CurrentUser(), all.sameLog...); err != nil {
+			return fmt.Errorf("in the ledger in %s: %w", r.Ledger, err)
+		}
+		s.shareEnd(ctx, Source{}, l, all)
+		after, err := readEach(ctx, all.names(), l.Holds)
+		if err != nil {
+			return err
+		}
+		isLifted := func(h ledger.Hold) bool {
+			return slices.ContainsFunc(before, func(named ledger.Hold) bool { return named.ID == id && named.IsSame(h) })
+		}
+		for _, h := range before {
+			switch {
+			case !isLifted(h):
+			case slices.Contains(after, h):
+				r.warnOfRemainder("hold", h.ID, h.Target, target)
+			default:
+				r.Lifted = append(r.Lifted, h)
+			}
+		}
+		return nil
 	})
+	return r, err
 }
 
 var segmentName = lazyregexp.New(`(?i)^(S\d{7}\.LOG|(\S+/)?AMQ[AB]\d{6})$`)
@@ -276,7 +310,7 @@ func platformNotes(recorded []ledger.Note) (notes []platform.Note) {
 	return notes
 }
 
-// Notes returns the active notes on the matching targets and their members.
+// Notes returns the active notes on the logs of the matching targets and their members.
 func (s *Service) Notes(ctx context.Context, source Source, patterns []string) ([]ledger.Note, error) {
 	sess, err := s.open(ctx, source.selecting(patterns...), emergency|withLedger)
 	if err != nil || sess.state.Ledger == nil {
@@ -284,56 +318,117 @@ func (s *Service) Notes(ctx context.Context, source Source, patterns []string) (
 	}
 	defer sess.close()
 	sess.warnIfLedgerBroken(ctx)
-	return sess.readNotes(ctx, sess.state.Ledger)
-}
-
-func (s *Session) readNotes(ctx context.Context, l *ledger.Ledger) ([]ledger.Note, error) {
 	all := []ledger.Note{}
-	for _, target := range s.targets.list {
+	isListed := map[int64]bool{}
+	for _, target := range sess.targets.list {
 		for _, name := range append([]string{target.Name}, target.Members...) {
-			notes, err := l.Notes(ctx, name)
+			notes, err := operation.Env{Ledger: sess.state.Ledger}.Notes(ctx, name)
 			if err != nil {
 				return nil, ClassifyLedgerError(err)
 			}
-			all = append(all, notes...)
+			for _, n := range notes {
+				if !isListed[n.ID] { // for another target with the same log
+					all = append(all, n)
+				}
+				isListed[n.ID] = true
+			}
 		}
 	}
 	return all, nil
 }
 
 // EndNote ends a note on a target or one of its members, so that no log is kept for it. With
-// older it also ends the older notes of the same kind. It returns the notes that it ended.
+// older it also ends the older notes of the same kind. The notes end on all targets with the same
+// log. It returns the entries that it ended.
 func (s *Service) EndNote(ctx context.Context, source Source, target string, id int64, older bool, text string) (Receipt, error) {
 	sess, _, err := s.openForEntry(ctx, source, target)
-	isConfigured := err == nil
-	if !isConfigured { // a note must be ended before its target is retired
+	if err != nil { // a note must be ended before its target is retired
 		sess = s.openFromLedger(ctx, source, withoutPlatform(target))
 		if sess == nil {
 			return Receipt{}, err
 		}
-		sess.targets.list = []mq.Target{sess.target}
 	}
 	r := Receipt{Ledger: sess.LedgerLocation()}
 	err = sess.updateLedger(ctx, func(l *ledger.Ledger) error {
-		notes, err := sess.readNotes(ctx, l)
-		r.Notes = ledger.NotesToEnd(notes, id, older)
-		if len(r.Notes) == 0 {
+		all, err := readInstances(ctx, l, sess.target.Name)
+		if err != nil {
+			return err
+		}
+		names := slices.Concat(all.names(), sess.target.Members)
+		before, err := readEach(ctx, names, l.Notes)
+		if err != nil {
+			return err
+		}
+		onLog := slices.DeleteFunc(slices.Clone(before), func(n ledger.Note) bool { return slices.Contains(all.unproved, n.Target) })
+		selected := ledger.NotesToEnd(onLog, id, older, all.withLog()...)
+		if len(selected) == 0 {
+			return fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote)
+		}
+		for _, n := range selected { // oldest first, so that the newer ones remain after an interruption
+			sameLog, err := l.SameLog(ctx, n.Target)
 			if err != nil {
 				return err
 			}
-			return fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote)
-		}
-		for _, n := range r.Notes { // oldest first, so that the newer ones remain after an interruption
-			if err := l.EndNote(ctx, n.Target, n.ID, CurrentUser(), text); err != nil {
+			if err := l.EndNote(ctx, n.Target, n.ID, CurrentUser(), text, sameLog...); err != nil {
 				return err
 			}
 		}
-		if isConfigured {
-			sess.shareEnd(ctx, l)
+		s.shareEnd(ctx, source, l, all)
+		after, err := readEach(ctx, names, l.Notes)
+		if err != nil {
+			return err
+		}
+		for _, n := range before {
+			switch {
+			case !slices.ContainsFunc(selected, n.IsSame):
+			case slices.Contains(after, n):
+				r.warnOfRemainder("note", n.ID, n.Target, all.target)
+			default:
+				r.Notes = append(r.Notes, n)
+			}
 		}
 		return nil
 	})
 	return r, err
+}
+
+// instances are the targets that may have entries of the holds and notes of one target.
+type instances struct {
+	target  string
+	sameLog []string
+	// unproved are the other instances. A standby adopts holds and notes from the first day, but is
+	// known to have the same log only after a failover.
+	unproved []string
+}
+
+func readInstances(ctx context.Context, l *ledger.Ledger, target string) (instances, error) {
+	watch, err := l.Watch(ctx, target)
+	if err != nil {
+		return instances{}, err
+	}
+	sameLog, err := l.SameLog(ctx, target)
+	if err != nil {
+		return instances{}, err
+	}
+	unproved := slices.DeleteFunc(watch.OtherInstances(), func(name string) bool { return slices.Contains(sameLog, name) })
+	return instances{target, sameLog, unproved}, nil
+}
+
+func (i instances) withLog() []string { return append([]string{i.target}, i.sameLog...) }
+
+func (i instances) names() []string { return append(i.withLog(), i.unproved...) }
+
+// readEach returns the own entries of each named target.
+func readEach[E any](ctx context.Context, names []string, read func(context.Context, string, ...string) ([]E, error)) ([]E, error) {
+	var all []E
+	for _, name := range names {
+		entries, err := read(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, entries...)
+	}
+	return all, nil
 }
 
 // share writes the ledger's holds and notes to the file beside the target's log, where
@@ -344,15 +439,49 @@ func (s *Session) share(ctx context.Context, l *ledger.Ledger) error {
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	env := operation.Env{Gate: s.gate(connect.Apply, s.state), Ledger: l, Log: slog.New(slog.DiscardHandler), Clock: s.targets.now}
-	return env.WriteSidecar(ctx, s.target, nil)
+	return s.sidecarEnv(connect.Apply, l).WriteSidecar(ctx, s.target, nil)
 }
 
-// shareEnd is like share, after a hold or note has ended. A failure only keeps more log.
-func (s *Session) shareEnd(ctx context.Context, l *ledger.Ledger) {
-	if err := s.share(ctx, l); err != nil {
-		s.Log.Warn("hosts with another ledger keep honouring the entry until the next apply here", "target", s.target.Name, "err", err)
+func (s *Session) sidecarEnv(mode connect.Mode, l *ledger.Ledger) operation.Env {
+	return operation.Env{Gate: s.gate(mode, s.state), Ledger: l, Log: slog.New(slog.DiscardHandler), Clock: s.targets.now}
+}
+
+// shareEnd writes the file beside the log after a hold or note has ended, through any configured
+// target with that log. A failure only keeps more log.
+//
+// An unproved instance that has the same file obeys the end from then on. So it adopts its file at
+// once, and its entry is no longer listed. A clone has a file of its own, and keeps its entry.
+func (s *Service) shareEnd(ctx context.Context, source Source, l *ledger.Ledger, all instances) {
+	var shareErr error
+	for _, name := range all.withLog() {
+		sess, _, err := s.openForEntry(ctx, source, name)
+		if err != nil {
+			continue
+		}
+		shareErr = sess.share(ctx, l)
+		if shareErr == nil {
+			break
+		}
 	}
+	if shareErr != nil {
+		s.Log.Warn("hosts with another ledger keep honouring the entry until the next apply here", "target", all.target, "err", shareErr)
+		return
+	}
+	for _, name := range all.unproved {
+		sess, _, err := s.openForEntry(ctx, source, name)
+		if err != nil {
+			continue
+		}
+		ctx, cancel := context.WithTimeout(ctx, queryTimeout)
+		sess.sidecarEnv(connect.Plan, l).FetchAndAdoptSidecar(ctx, sess.target)
+		cancel()
+	}
+}
+
+// warnOfRemainder names an entry of an unproved instance that has not ended with the entry of target.
+func (r *Receipt) warnOfRemainder(kind string, id int64, instance, target string) {
+	r.warnf("%s still has this %s, with the ID %d, because mqhk does not know whether %[1]s has the same log as %[4]s; if it has, end that %[2]s too",
+		instance, kind, id, target)
 }
 
 func (r *Receipt) warnf(format string, args ...any) {

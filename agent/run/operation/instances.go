@@ -153,6 +153,11 @@ func (e Env) unsharedEntry(ctx context.Context, target mq.Target, standby string
 	if err != nil {
 		return "", err
 	}
+	// An older file may lack an entry that the active target has adopted before.
+	sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar)
+	if err != nil {
+		return "", err
+	}
 	now, err := e.AgentTime(ctx, target)
 	if err != nil {
 		return "", err

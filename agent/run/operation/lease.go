@@ -326,8 +326,7 @@ func (e Env) Watch(ctx context.Context, target mq.Target, deletes bool, neighbor
 // adopt copies entries that were added through another ledger into this one.
 func (w *Watch) adopt(ctx context.Context) {
 	if w.deletes {
-		sidecar, _, _ := w.env.fetchSidecar(ctx, w.target) // the operation itself reports an error
-		w.env.AdoptSidecar(ctx, w.target, sidecar)
+		w.env.FetchAndAdoptSidecar(ctx, w.target)
 	}
 }
 
@@ -355,12 +354,12 @@ func (w *Watch) stopReason(ctx context.Context) (string, error) {
 	}
 	holds, notes, err := w.readEntries(ctx)
 	for _, h := range holds {
-		if !slices.Contains(w.holds, h) {
+		if !slices.ContainsFunc(w.holds, h.IsSame) {
 			return fmt.Sprintf("hold %d was added (%s)", h.ID, h.Reason), nil
 		}
 	}
 	for _, n := range notes {
-		if !slices.Contains(w.notes, n) && !w.advancesReplay(n) {
+		if !slices.ContainsFunc(w.notes, n.IsSame) && !w.advancesReplay(n) {
 			return fmt.Sprintf("note %d was added (%s)", n.ID, n.Kind), nil
 		}
 	}
@@ -373,11 +372,11 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		return nil, nil, nil
 	}
 	for _, name := range w.names {
-		ownHolds, err := w.env.Ledger.Holds(ctx, name)
+		ownHolds, err := w.env.Holds(ctx, name)
 		if err != nil {
 			return nil, nil, err
 		}
-		ownNotes, err := w.env.Ledger.Notes(ctx, name)
+		ownNotes, err := w.env.Notes(ctx, name)
 		if err != nil {
 			return nil, nil, err
 		}

@@ -361,6 +361,9 @@ func (e Env) fetchSidecar(ctx context.Context, target mq.Target) (sidecar ledger
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
 		sidecar, content, err = readSidecar(ctx, cache.Source(), target.ManagerName())
+		if err == nil { // the file is merged with the entries of those targets
+			e.SameLogs.Find(ctx, cache.Source(), target)
+		}
 		return err
 	})
 	return sidecar, content, err
@@ -373,9 +376,21 @@ func (e Env) AdoptSidecar(ctx context.Context, target mq.Target, sidecar ledger.
 	if e.Ledger == nil || len(sidecar.Holds)+len(sidecar.Notes)+len(sidecar.Ended) == 0 {
 		return
 	}
-	if err := e.Ledger.Adopt(context.WithoutCancel(ctx), target.Name, sidecar); err != nil {
+	ctx = context.WithoutCancel(ctx)
+	sameLog, err := e.SameLog(ctx, target.Name)
+	if err == nil {
+		err = e.Ledger.Adopt(ctx, target.Name, sidecar, sameLog...)
+	}
+	if err != nil {
 		e.Log.Debug("cannot adopt the holds and notes of other ledgers", "target", target.Name, "err", err)
 	}
+}
+
+// FetchAndAdoptSidecar is [Env.AdoptSidecar] for the file as it is now. It does nothing if the file
+// cannot be read, which the next observation reports.
+func (e Env) FetchAndAdoptSidecar(ctx context.Context, target mq.Target) {
+	sidecar, _, _ := e.fetchSidecar(ctx, target)
+	e.AdoptSidecar(ctx, target, sidecar)
 }
 
 // WriteSidecar brings the file beside the target's log up to date with the ledger. It also
@@ -394,7 +409,7 @@ func (e Env) WriteSidecar(ctx context.Context, target mq.Target, update func(*le
 	if update != nil {
 		update(&sidecar)
 	}
-	sidecar, err = e.Ledger.Merge(ctx, target.Name, sidecar)
+	sidecar, err = e.MergeSidecar(ctx, target.Name, sidecar)
 	if err != nil {
 		return err
 	}

@@ -3,11 +3,11 @@ package operation
 import (
 	"cmp"
 	"context"
-	"maps"
 	"slices"
 	"sync"
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
@@ -36,9 +36,7 @@ func (s *SameLogs) Find(ctx context.Context, querier mq.Querier, target mq.Targe
 	if s == nil {
 		return nil
 	}
-	s.mu.Lock()
-	names, isKnown := s.found[target.Name]
-	s.mu.Unlock()
+	names, isKnown := s.lookUp(target.Name)
 	if isKnown {
 		return names
 	}
@@ -55,12 +53,54 @@ func (s *SameLogs) Find(ctx context.Context, querier mq.Querier, target mq.Targe
 
 // Found returns what [SameLogs.Find] has returned for the named target, or nil if it was not called.
 func (s *SameLogs) Found(name string) []string {
+	names, _ := s.lookUp(name)
+	return names
+}
+
+func (s *SameLogs) lookUp(name string) (names []string, isKnown bool) {
 	if s == nil {
-		return nil
+		return nil, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.found[name]
+	names, isKnown = s.found[name]
+	return names, isKnown
+}
+
+// SameLog returns the other targets with the log of the named one. If the operation has not looked at
+// that target, the stored watches decide.
+func (e Env) SameLog(ctx context.Context, name string) ([]string, error) {
+	if names, isKnown := e.SameLogs.lookUp(name); isKnown || e.Ledger == nil {
+		return names, nil
+	}
+	return e.Ledger.SameLog(ctx, name)
+}
+
+// Holds returns the ledger's holds on the log of the named target, including expired ones.
+func (e Env) Holds(ctx context.Context, name string) ([]ledger.Hold, error) {
+	sameLog, err := e.SameLog(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return e.Ledger.Holds(ctx, name, sameLog...)
+}
+
+// Notes returns the ledger's active notes on the log of the named target.
+func (e Env) Notes(ctx context.Context, name string) ([]ledger.Note, error) {
+	sameLog, err := e.SameLog(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return e.Ledger.Notes(ctx, name, sameLog...)
+}
+
+// MergeSidecar is [ledger.Ledger.Merge] for the log of the named target.
+func (e Env) MergeSidecar(ctx context.Context, name string, sidecar ledger.Sidecar) (ledger.Sidecar, error) {
+	sameLog, err := e.SameLog(ctx, name)
+	if err != nil {
+		return sidecar, err
+	}
+	return e.Ledger.Merge(ctx, name, sidecar, sameLog...)
 }
 
 // findSameLog does not rely on the target's stored watch alone. The first run after a failover comes
@@ -133,8 +173,8 @@ func (e Env) setPeers(ctx context.Context, own, other string, peer record.Peer) 
 // often removes the old host after a failover.
 func (e Env) relatedWatches(ctx context.Context, target mq.Target, own record.Watch) []record.Watch {
 	names := e.namesakes(target)
-	for _, name := range slices.Sorted(maps.Keys(own.Peers)) {
-		if !own.Peers[name].IsClone && !slices.Contains(names, name) {
+	for _, name := range own.OtherInstances() {
+		if !slices.Contains(names, name) {
 			names = append(names, name)
 		}
 	}

@@ -64,7 +64,8 @@ var ErrStillNeeded = errors.New("its copies may still be needed")
 // the retirement. It deletes nothing; see [RunRetired].
 //
 // The caller checks that a configured target is gone. The error wraps [ErrStillNeeded] if the
-// ledger or this machine shows that it is not, or if it has a hold or a noted backup.
+// ledger or this machine shows that it is not, or if it has a hold or a noted backup that no other
+// instance keeps.
 func Retire(ctx context.Context, opts Options) ([]Decision, error) {
 	return opts.changeRetired(ctx, RetireTask, func(ctx context.Context, watch *record.Watch, now time.Time) ([]Decision, error) {
 		if watch.Retired == nil || watch.Retired.KeepsCopies {
@@ -192,15 +193,28 @@ func nextPrune(decisions []Decision) time.Time {
 // decideRetired returns a decision for each copy. The only step that changes anything is the
 // given one, Mark or Delete.
 func (p *Options) decideRetired(ctx context.Context, watch record.Watch, now time.Time, step Step) ([]Decision, error) {
-	if err := p.checkHolds(ctx, now); err != nil {
+	entries, err := p.keepingEntries(ctx, p.Target.Name, now)
+	if err != nil {
 		return nil, err
 	}
-	if err := p.checkNotes(ctx); err != nil {
+	keeper, err := p.leaveToInstances(ctx, watch, &entries, now)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkHolds(entries.Holds); err != nil {
+		return nil, err
+	}
+	if err := checkNotes(entries.Notes, keeper); err != nil {
 		return nil, err
 	}
 	copies, err := p.storedCopies(ctx, "")
 	if err != nil {
 		return nil, err
+	}
+	if keeper != "" { // its holds and notes may need any of the copies
+		for i := range copies {
+			copies[i].user = "target " + keeper
+		}
 	}
 	decisions, err := p.decideStored(ctx, copies, watch.Retired.At, now, step)
 	if err != nil || !slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step != Keep }) {
@@ -239,7 +253,11 @@ func (p *Options) decidePredecessor(ctx context.Context, now time.Time) ([]Decis
 	if len(copies) == 0 {
 		return nil, nil
 	}
-	if err := p.checkHolds(ctx, now); err != nil {
+	entries, err := p.keepingEntries(ctx, p.Target.Name, now)
+	if err != nil {
+		return nil, err
+	}
+	if err := checkHolds(entries.Holds); err != nil {
 		return nil, err
 	}
 	return p.decideStored(ctx, copies, retired, now, Delete)
@@ -355,35 +373,63 @@ func (p *Options) heldTarget(ctx context.Context, now time.Time) (string, error)
 	return "", nil
 }
 
-// checkHolds returns an error if a hold asks for the target's log.
-func (p *Options) checkHolds(ctx context.Context, now time.Time) error {
+// keepingEntries returns the holds and notes that keep the log of the named target.
+func (p *Options) keepingEntries(ctx context.Context, name string, now time.Time) (ledger.Sidecar, error) {
 	if err := p.Ledger.VerifyIncrementally(ctx); err != nil { // a hold could be missing
-		return err
+		return ledger.Sidecar{}, err
 	}
-	holds, err := p.Ledger.Holds(ctx, p.Target.Name)
-	if err != nil {
-		return err
-	}
-	if active := ledger.Unexpired(holds, now); len(active) > 0 {
-		return fmt.Errorf("%w: it has hold %d (%s); if that is over, run mqhk hold lift %[2]d", ErrStillNeeded, active[0].ID, active[0].Reason)
-	}
-	return nil
+	entries, err := p.MergeSidecar(ctx, name, ledger.Sidecar{})
+	entries.Holds = ledger.Unexpired(entries.Holds, now)
+	entries.Notes = slices.DeleteFunc(entries.Notes, func(n ledger.Note) bool { return n.Kind != ledger.DataBackup && n.Kind != ledger.Replayed })
+	return entries, err
 }
 
-// checkNotes is like checkHolds for notes.
-func (p *Options) checkNotes(ctx context.Context) error {
-	name := p.Target.Name
-	notes, err := p.Ledger.Notes(ctx, name)
-	if err != nil {
-		return err
-	}
-	for _, n := range slices.Backward(notes) {
-		if n.Kind == ledger.DataBackup || n.Kind == ledger.Replayed {
-			return fmt.Errorf("%w: note %d (%s) keeps its log; if that backup will never be used, run mqhk note end %s %[2]d --older",
-				ErrStillNeeded, n.ID, n.Kind, name)
+// leaveToInstances removes from entries the holds and notes that another instance obeys, unless that
+// instance is retired too. To end them for the retirement would end them for that instance. It returns
+// such an instance, or "" if it has removed nothing.
+func (p *Options) leaveToInstances(ctx context.Context, watch record.Watch, entries *ledger.Sidecar, now time.Time) (string, error) {
+	keeper := ""
+	for _, name := range watch.OtherInstances() {
+		other, err := p.Ledger.Watch(ctx, name)
+		if err != nil {
+			return "", err
+		}
+		if other.Retired != nil {
+			continue
+		}
+		obeyed, err := p.keepingEntries(ctx, name, now)
+		if err != nil {
+			return "", err
+		}
+		before := len(entries.Holds) + len(entries.Notes)
+		entries.Holds = slices.DeleteFunc(entries.Holds, func(h ledger.Hold) bool { return slices.ContainsFunc(obeyed.Holds, h.IsSame) })
+		entries.Notes = slices.DeleteFunc(entries.Notes, func(n ledger.Note) bool { return slices.ContainsFunc(obeyed.Notes, n.IsSame) })
+		if len(entries.Holds)+len(entries.Notes) < before {
+			keeper = name
 		}
 	}
-	return nil
+	return keeper, nil
+}
+
+// checkHolds returns an error if there is a hold.
+func checkHolds(holds []ledger.Hold) error {
+	if len(holds) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: it has hold %d (%s); if that is over, run mqhk hold lift %[2]d", ErrStillNeeded, holds[0].ID, holds[0].Reason)
+}
+
+// checkNotes returns an error if there is a note. keeper is from [Options.leaveToInstances].
+func checkNotes(notes []ledger.Note, keeper string) error {
+	if len(notes) == 0 {
+		return nil
+	}
+	n := notes[len(notes)-1]
+	command := fmt.Sprintf("mqhk note end %s %d", n.Target, n.ID)
+	if keeper == "" { // otherwise it may rely on an older note
+		command += " --older"
+	}
+	return fmt.Errorf("%w: note %d (%s) keeps its log; if that backup will never be used, run %s", ErrStillNeeded, n.ID, n.Kind, command)
 }
 
 // checkNoTrace looks for the signs of a queue manager that need no connection. A target whose

@@ -615,7 +615,16 @@ func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, res
 			return r.replaceHold(ctx, snap, results[i].Segment)
 		}
 	}
-	return r.Ledger.LiftHold(ctx, r.holdID, r.Owner())
+	return r.liftHold(ctx, r.holdID)
+}
+
+// liftHold also lifts the entries that other instances have adopted during the restore.
+func (r *restorer) liftHold(ctx context.Context, id int64) error {
+	sameLog, err := r.SameLog(ctx, r.Target.Name)
+	if err != nil {
+		return err
+	}
+	return r.Ledger.LiftHold(ctx, id, r.Owner(), sameLog...)
 }
 
 // restoreFromAnyStore tries the segment's copies in turn, and returns the copy that it
@@ -706,7 +715,7 @@ func (r *restorer) replaceHold(ctx context.Context, snap snapshot.Snapshot, id r
 	if previous == 0 {
 		return nil
 	}
-	return r.Ledger.LiftHold(ctx, previous, r.Owner())
+	return r.liftHold(ctx, previous)
 }
 
 // checkRoom returns an error if the wanted segments do not fit on the target. An unknown

@@ -131,8 +131,8 @@ func (r Request) releases(ctx context.Context) []record.Release {
 		return nil
 	}
 	// The plan has just read both, and is blocked if that fails.
-	notes, _ := r.Ledger.Notes(ctx, target.Name)
-	holds, _ := r.Ledger.Holds(ctx, target.Name)
+	notes, _ := r.Notes(ctx, target.Name)
+	holds, _ := r.Holds(ctx, target.Name)
 	if now, err := r.AgentTime(ctx, target); err == nil {
 		holds = ledger.Unexpired(holds, now)
 	}
@@ -141,7 +141,7 @@ func (r Request) releases(ctx context.Context) []record.Release {
 		if n.Kind == ledger.DataBackup {
 			releases = append(releases, record.Release{
 				GivesUp: fmt.Sprintf("rolling the backup of note %d forward (%s)", n.ID, cmp.Or(n.Text, n.At.Format(time.DateOnly))),
-				Args:    []string{"note", "end", target.Name, strconv.FormatInt(n.ID, 10)},
+				Args:    []string{"note", "end", n.Target, strconv.FormatInt(n.ID, 10)},
 			})
 		}
 	}

@@ -48,7 +48,7 @@ func (s *segments) secondOpinionRequest(ctx context.Context, queueManager string
 		names = append(names, queueManager)
 	}
 	for _, name := range names {
-		holds, err := s.Env.Ledger.Holds(ctx, name)
+		holds, err := s.Env.Holds(ctx, name)
 		if err != nil {
 			return secondopinion.Delete{}, err
 		}

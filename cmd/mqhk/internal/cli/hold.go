@@ -110,16 +110,26 @@ func (a *app) holdLiftCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "lift ID",
 		Short: "Lift a hold",
-		Args:  cobra.ExactArgs(1),
+		Long: `Lift a hold, so that it no longer keeps log. "mqhk hold list" shows the IDs.
+
+If a queue manager has a target for each instance, one hold can have an ID for each
+of them. Name any of these IDs. The hold is lifted on all targets with the same log,
+and each ID is printed. A clone keeps its own hold.`,
+		Args: cobra.ExactArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			id, err := strconv.ParseInt(args[0], 10, 64)
 			if err != nil {
 				return cliutil.Usagef("invalid hold ID %q; see mqhk hold list", args[0])
 			}
-			if err := a.Service().LiftHold(cmd.Context(), id); err != nil {
+			receipt, err := a.Service().LiftHold(cmd.Context(), id)
+			if err != nil {
 				return err
 			}
-			return a.printReceipt(service.Receipt{}, fmt.Sprintf("hold %d lifted", id))
+			var lines []string
+			for _, h := range receipt.Lifted {
+				lines = append(lines, report.Printable(fmt.Sprintf("hold %d lifted on %s", h.ID, h.Target)))
+			}
+			return a.printReceipt(receipt, lines...)
 		},
 	}
 }

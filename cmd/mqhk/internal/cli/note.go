@@ -184,7 +184,11 @@ backup has been discarded, its log can be deleted from the next run onwards.
 "mqhk note list" shows the target and ID of each note.
 
 With --older, all older notes of the same kind end too: earlier backups, or all
-replay notes of a decommissioned backup queue manager.`,
+replay notes of a decommissioned backup queue manager.
+
+If a queue manager has a target for each instance, one note can have an ID for each
+of them. Name any of these IDs. The note ends on all targets with the same log, and
+each ID is printed. A clone keeps its own note.`,
 		Example: `  mqhk note end QM1 17 'tape overwritten'
   mqhk note end QM1 17 --older`,
 		Args: cobra.RangeArgs(2, 3),

@@ -32,6 +32,9 @@ checks whether the queue manager exists. The command refuses a queue manager tha
 still exists, has a hold, or has a note of a backup. It marks only the copies that
 this ledger records for this target.
 
+To retire one instance of a queue manager, you need not end the holds and notes that
+another instance obeys. They stay active, and the copies stay too.
+
 If the queue manager lives on, under another label or on another agent, remove it
 from the configuration and use --keep-copies.`,
 		Example: `  mqhk target retire QM2
