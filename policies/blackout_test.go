@@ -78,8 +78,8 @@ store_task "prune" {
     timezone = "UTC"
   }
 }`)
-	text := Describe(p)
-	for _, line := range Diff(extendConservative(t, `targets = ["ibmi/ORDERS", "zos/*"]`), p) {
+	text := Describe([]Policy{p})
+	for _, line := range diffVariants(extendConservative(t, `targets = ["ibmi/ORDERS", "zos/*"]`), p) {
 		text += "\n" + line
 	}
 	checkGolden(t, "scheduling.txt", text+"\n")

@@ -96,7 +96,7 @@ func (r *reader) knownBlocks(t BlockType, body *hclsyntax.Body) (known []*hclsyn
 		_, declared := t.field(name)
 		switch at := r.source.pos(attribute.NameRange); {
 		case declared || t.hasSettings:
-		case slices.Contains(t.contains, name):
+		case slices.Contains(t.contains, name) && !slices.Contains(fieldNames(t.Fields), name+"s"):
 			diags.add(at, "not an argument", "%s is a block: write it without an equals sign", name)
 		default:
 			diags.add(at, "unknown argument", "%s has no argument %q; %s", t.Name, name, suggest(name, fieldNames(t.Fields)))

@@ -53,12 +53,12 @@ func TestAllowAffectsDigest(t *testing.T) {
 		return r.config.Policies[0]
 	}
 	defaults := policyWith("")
-	if same := policyWith(`allow = ["archive", "delete", "command:chgjrn", "command:RCDMQMIMG"]`); Digest(same) != Digest(defaults) || len(Diff(same, defaults)) > 0 {
-		t.Errorf("explicit defaults differ from implicit ones: %q", Diff(defaults, same))
+	if same := policyWith(`allow = ["archive", "delete", "command:chgjrn", "command:RCDMQMIMG"]`); Digest(same) != Digest(defaults) || len(diffVariants(same, defaults)) > 0 {
+		t.Errorf("explicit defaults differ from implicit ones: %q", diffVariants(defaults, same))
 	}
 	wider := policyWith(`allow = ["archive", "delete", "command"]`)
 	want := `task "t" allow: ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete"] -> ["command", "archive", "delete"]`
-	if got := Diff(defaults, wider); Digest(wider) == Digest(defaults) || !slices.Equal(got, []string{want}) {
+	if got := diffVariants(defaults, wider); Digest(wider) == Digest(defaults) || !slices.Equal(got, []string{want}) {
 		t.Errorf("Diff = %q, want %q", got, want)
 	}
 }

@@ -11,7 +11,7 @@ import (
 // Configuration holds the contents of a set of files plus the bundled policies. It is not
 // modified after Load.
 type Configuration struct {
-	Policies []Policy  // policies from the files, sorted by name, then the bundled ones that they do not replace
+	Policies []Policy  // policies from the files, sorted by name, then the bundled ones that they do not replace; with all variants
 	Targets  []Target  // sorted by platform and name
 	Stores   []Store   // sorted by name
 	Channels []Channel // the notify blocks, in file order
@@ -51,7 +51,7 @@ func (c *Configuration) sort() {
 	slices.SortStableFunc(c.Stores, func(a, b Store) int { return cmp.Compare(a.Name, b.Name) })
 }
 
-// Policy finds a policy by name.
+// Policy finds a policy by name, and returns its first variant.
 func (c *Configuration) Policy(name string) (Policy, bool) {
 	return findFirst(c.Policies, func(p Policy) bool { return p.Name == name })
 }
@@ -88,14 +88,14 @@ func (c *Configuration) TargetsOf(t Task) []Target {
 	return slices.DeleteFunc(slices.Clone(c.Targets), func(target Target) bool { return !t.Matches(target.Target) })
 }
 
-// Find resolves --policy NAME|FILE arguments to policies, without duplicates. An argument
+// Find resolves --policy NAME|FILE arguments to policies with all their variants, without duplicates. An argument
 // that contains a path separator or ends in .hcl is a file and selects all policies in
 // it; any other is a policy name. A file outside the configuration may contain only
 // policies.
 func (c *Configuration) Find(args ...string) ([]Policy, error) {
 	var found []Policy
 	add := func(p Policy) {
-		if !slices.ContainsFunc(found, func(q Policy) bool { return q.Name == p.Name && q.At.File == p.At.File }) {
+		if !slices.ContainsFunc(found, func(q Policy) bool { return q.Name == p.Name && q.At.File == p.At.File && q.Target == p.Target }) {
 			found = append(found, p)
 		}
 	}
@@ -110,13 +110,21 @@ func (c *Configuration) Find(args ...string) ([]Policy, error) {
 			}
 			continue
 		}
-		p, ok := c.Policy(arg)
-		if !ok {
-			return nil, fmt.Errorf("unknown policy %q; %s", arg, suggest(arg, mapSlice(c.Policies, func(p Policy) string { return p.Name })))
+		if _, ok := c.Policy(arg); !ok {
+			return nil, fmt.Errorf("unknown policy %q; %s", arg, suggest(arg, Names(c.Policies)))
 		}
-		add(p)
+		for _, p := range c.Policies {
+			if p.Name == arg {
+				add(p)
+			}
+		}
 	}
 	return found, nil
+}
+
+// Names returns the name of each policy in a list, once for all its variants.
+func Names(list []Policy) []string {
+	return mapSlice(Variants(list), func(variants []Policy) string { return variants[0].Name })
 }
 
 // IsFile reports whether [Configuration.Find] treats arg as a file name.
@@ -150,6 +158,8 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 		policies[i].External = true
 		diags = append(diags, c.checkBase(p)...)
 		diags = append(diags, c.checkStoreReferences(p)...)
+		policies[i].Warnings = c.checkTargetLabel(p)
+		diags = append(diags, policies[i].Warnings...)
 		c.markExternalStores(p.Tasks)
 	}
 	if err := diags.err(); err != nil {

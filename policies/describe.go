@@ -11,10 +11,39 @@ import (
 )
 
 // Describe explains a policy for review: what each task keeps and deletes, whether it does
-// so unattended, and its effective settings.
+// so unattended, and its effective settings. It then lists what each further variant changes.
 //
 // If targets are given, the tasks that match none of them are only counted.
-func Describe(p Policy, targets ...mq.Target) string {
+func Describe(variants []Policy, targets ...mq.Target) string {
+	text, omitted := describeVariant(variants[0], targets)
+	for _, p := range variants[1:] {
+		lines := diffVariants(variants[0].withTasksOn(p.Target, targets), p.withTasksOn(p.Target, targets))
+		if len(lines) == 0 {
+			lines = []string{"nothing"}
+		}
+		text += fmt.Sprintf("\nFor target %s, the block at %s changes:\n  %s\n", p.Target, p.targetBlock.at.withoutColumn(), strings.Join(lines, "\n  "))
+	}
+	if omitted > 0 {
+		text += fmt.Sprintf("\nNot shown: %s without a matching target. Add --all to see every task.\n", humanize.Count(omitted, "task"))
+	}
+	return text
+}
+
+// DescribeFor is like [Describe], but shows only the tasks that run on one target, with their settings there.
+func DescribeFor(variants []Policy, target mq.Target) string {
+	p := For(variants, target.Name)[0]
+	text, omitted := describeVariant(p, []mq.Target{target})
+	switch {
+	case omitted == len(p.AllTasks()):
+		return text + fmt.Sprintf("\nNo task runs on %s.\n", target.Name)
+	case p.Target == "":
+		return text + fmt.Sprintf("\nThese are the settings for %s. It has no target block.\n", target.Name)
+	}
+	return text + fmt.Sprintf("\nThese are the settings for %s, with its target block at %s.\n", target.Name, p.targetBlock.at.withoutColumn())
+}
+
+// describeVariant also returns the number of tasks that it has left out.
+func describeVariant(p Policy, targets []mq.Target) (text string, omitted int) {
 	var b strings.Builder
 	fmt.Fprintf(&b, "Policy %q", p.Name)
 	if p.Bundled {
@@ -23,9 +52,8 @@ func Describe(p Policy, targets ...mq.Target) string {
 		b.WriteString(" (extends " + p.Extends + ")")
 	}
 	b.WriteString(strings.TrimSuffix(": "+p.Description, ": ") + "\n")
-	omitted := 0
 	for i, t := range p.AllTasks() {
-		if len(targets) > 0 && !slices.ContainsFunc(targets, t.Selects) {
+		if len(targets) > 0 && !slices.ContainsFunc(targets, t.hasPatternFor) {
 			omitted++
 			continue
 		}
@@ -57,10 +85,7 @@ func Describe(p Policy, targets ...mq.Target) string {
 			}
 		}
 	}
-	if omitted > 0 {
-		fmt.Fprintf(&b, "\nNot shown: %s without a matching target. Add --all to see every task.\n", humanize.Count(omitted, "task"))
-	}
-	return b.String()
+	return b.String(), omitted
 }
 
 // describeTargets lists the task's patterns. Those that only some tasks of a policy exclude

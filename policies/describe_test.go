@@ -9,7 +9,7 @@ import (
 func TestDescribe(t *testing.T) {
 	for _, p := range loadValid(t).Policies {
 		if !p.Bundled || p.Name == "aggressive" {
-			checkGolden(t, "sentences/"+p.Name+".txt", Describe(p))
+			checkGolden(t, "sentences/"+p.Name+".txt", Describe([]Policy{p}))
 		}
 	}
 }

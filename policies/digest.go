@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -72,9 +73,9 @@ func (p Policy) byTask() map[string]properties {
 	return tasks
 }
 
-// Digest returns the hexadecimal SHA-256 of the policy's meaning. Two policies have the
-// same digest exactly when [Diff] is empty; name and description do not matter. Config
-// settings are hashed as written, since only the plugin knows their defaults.
+// Digest returns the hexadecimal SHA-256 of the meaning of one variant of a policy. Name and
+// description do not matter, and nor do the blocks of other targets. Config settings are hashed
+// as written, since only the plugin knows their defaults.
 func Digest(p Policy) string {
 	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", p.byTask()))) // fmt sorts maps
 }
@@ -89,11 +90,39 @@ func SettingsDigest(t Task) string {
 	return fmt.Sprintf("%.8x", sha256.Sum256(fmt.Appendf(nil, "%s %q", t.Plugin, Policy{}.properties(t))))
 }
 
-// Diff returns the differences in meaning between two policies, one line for each setting
-// and recovery guarantee, for example:
+// Diff returns the differences in meaning between two policies, which are given with all their
+// variants. There is one line for each setting and recovery guarantee, for example:
 //
 //	task "receivers" unsaved: "defer" -> "save"
-func Diff(a, b Policy) []string {
+//	target "BUSY" task "extents" recovery_window: "16d" -> "4d"
+//
+// The lines without a target are about all targets that have a block in neither policy. targets are
+// the configured ones. They are used to leave out the tasks that do not run on the target of a block.
+func Diff(a, b []Policy, targets ...mq.Target) []string {
+	lines := diffVariants(a[0], b[0])
+	labels := mapSlice(slices.Concat(a[1:], b[1:]), func(p Policy) string { return p.Target })
+	slices.Sort(labels)
+	for _, label := range slices.Compact(labels) {
+		before, after := For(a, label)[0], For(b, label)[0]
+		for _, line := range diffVariants(before.withTasksOn(label, targets), after.withTasksOn(label, targets)) {
+			lines = append(lines, fmt.Sprintf("target %q %s", label, line))
+		}
+	}
+	return lines
+}
+
+// withTasksOn returns p with only the tasks that select the named target, if that is among targets.
+func (p Policy) withTasksOn(name string, targets []mq.Target) Policy {
+	target, isKnown := findFirst(targets, func(t mq.Target) bool { return t.Name == name })
+	if !isKnown {
+		return p
+	}
+	p.StoreTasks = slices.DeleteFunc(slices.Clone(p.StoreTasks), func(s StoreTask) bool { return !p.AsTask(s).hasPatternFor(target) })
+	p.Tasks = slices.DeleteFunc(slices.Clone(p.Tasks), func(t Task) bool { return !t.hasPatternFor(target) })
+	return p
+}
+
+func diffVariants(a, b Policy) []string {
 	before, after := a.withGuarantees(), b.withGuarantees()
 	var lines []string
 	for _, name := range sortedKeys(before, after) {

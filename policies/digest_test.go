@@ -15,10 +15,10 @@ import (
 func TestDiff(t *testing.T) {
 	bundled := Bundled(testChecks())
 	conservative, fastStartup := bundled[0], bundled[1]
-	checkGolden(t, "diff.txt", strings.Join(Diff(conservative, fastStartup), "\n")+"\n")
+	checkGolden(t, "diff.txt", strings.Join(diffVariants(conservative, fastStartup), "\n")+"\n")
 	orders, _ := loadValid(t).Policy("orders")
 	want := `task "by-hand": added`
-	if got := Diff(conservative, orders); !slices.Contains(got, want) {
+	if got := diffVariants(conservative, orders); !slices.Contains(got, want) {
 		t.Errorf("Diff = %q, missing %q", got, want)
 	}
 }
@@ -77,11 +77,11 @@ func TestDigestMatchesDiff(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := drawArguments(t), drawArguments(t)
 		first, reformatted, other := mustParsePolicy(t, drawSource(t, a)), mustParsePolicy(t, drawSource(t, a)), mustParsePolicy(t, drawSource(t, b))
-		if Digest(first) != Digest(reformatted) || len(Diff(first, reformatted)) > 0 {
-			t.Fatalf("the same policy, written twice, differs: %q", Diff(first, reformatted))
+		if Digest(first) != Digest(reformatted) || len(diffVariants(first, reformatted)) > 0 {
+			t.Fatalf("the same policy, written twice, differs: %q", diffVariants(first, reformatted))
 		}
-		if same := Digest(first) == Digest(other); same != maps.Equal(a, b) || same != (len(Diff(first, other)) == 0) {
-			t.Fatalf("digests equal: %v, arguments equal: %v, Diff %q", same, maps.Equal(a, b), Diff(first, other))
+		if same := Digest(first) == Digest(other); same != maps.Equal(a, b) || same != (len(diffVariants(first, other)) == 0) {
+			t.Fatalf("digests equal: %v, arguments equal: %v, Diff %q", same, maps.Equal(a, b), diffVariants(first, other))
 		}
 	})
 }

@@ -36,7 +36,7 @@ func TestExtendsWithoutOverrides(t *testing.T) {
 	for _, base := range Bundled(bundledChecks()) {
 		p, _ := loadExtension(t, bundledChecks(), base.Name, "")
 		if Digest(p) != Digest(base) || p.Description != base.Description || p.Bundled || p.Extends != base.Name {
-			t.Errorf("%s: differences %q, description %q, bundled %v, extends %q", base.Name, Diff(base, p), p.Description, p.Bundled, p.Extends)
+			t.Errorf("%s: differences %q, description %q, bundled %v, extends %q", base.Name, diffVariants(base, p), p.Description, p.Bundled, p.Extends)
 		}
 		// The overrides of targets, mode and schedule rely on these.
 		for _, task := range base.Tasks {

@@ -70,9 +70,9 @@ var zoneField = schema.Field{Name: "zone", Kind: schema.String, Doc: "Time zone 
 // docs/reference/configuration.md all follow from it; an hcl tag on a struct field connects
 // the field to its argument. The bounds catch typos and are not a safety mechanism.
 var language = []BlockType{{
-	Name: "policy", Labels: `"NAME"`, contains: []string{"schedule", "task", "store_task"},
+	Name: "policy", Labels: `"NAME"`, contains: []string{"schedule", "task", "store_task", "target"},
 	Doc: "A policy contains at least one [task](#task) and an optional [schedule](#schedule), or extends a bundled policy. " +
-		"It may also contain [store_task](#store_task) blocks. A policy with the name of a bundled one replaces it.",
+		"It may also contain [store_task](#store_task) and [target](#target) blocks. A policy with the name of a bundled one replaces it.",
 	Fields: []schema.Field{
 		{Name: "description", Kind: schema.String, Doc: "Text shown by `mqhk policy show`."},
 		{Name: "extends", Kind: schema.String,
@@ -93,6 +93,24 @@ var language = []BlockType{{
 			Doc: "mqhk keeps the log to roll forward any backup that was started within this time, without a note; see docs/guides/backups.md. " +
 				"The recovery window must be longer than the age of the oldest backup that you rely on. " +
 				"It applies to each task that manages a log and has no `recovery_window` of its own."},
+	},
+}, {
+	Name: "target", Labels: `"NAME"`, Parent: "`policy`", repeats: true, contains: []string{"task"},
+	Doc: "A target block changes the policy for one target. Its label is the label of a `queue_manager` or `sharing_group` block, " +
+		"without wildcards, and may occur once in a policy. `mqhk policy show POLICY --target NAME` shows the result.\n\n" +
+		"For its target, the values of the block replace those of the policy and of its tasks. " +
+		"The block may also contain [task](#task) blocks, which change tasks of the policy, and come last. " +
+		"Such a task has the same plugin and name as in the policy, and only the arguments that differ. " +
+		"It cannot have a `schedule`, `targets` or `exclude`.\n\n" +
+		"If you rename a target, rename its blocks too. Give each instance of a queue manager the same block.",
+	Fields: []schema.Field{
+		{Name: "mode", Kind: schema.String, OneOf: modeNames,
+			Doc: "Mode of the tasks and store tasks on this target, also if the policy sets its mode in a `schedule`. " +
+				"If a task of the policy sets a mode too, `plan` wins. To override that task's `plan`, set `mode` in a `task` block here (default that of the policy)."},
+		{Name: "store", Kind: schema.String,
+			Doc: "The store of each task that can save this target's receivers, extents, diagnostic files or configuration backups (default that of each task)."},
+		{Name: "recovery_window", Kind: schema.Duration, Max: int64(3650 * day),
+			Doc: "The recovery window of each task that manages this target's log. `\"0s\"` means none (default that of each task)."},
 	},
 }, {
 	Name: "schedule", Parent: "`policy`, `task` or `store_task`", contains: []string{"blackout", "trigger"},
@@ -150,7 +168,7 @@ var language = []BlockType{{
 		taskModeField, enabledField,
 	},
 }, {
-	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy`", repeats: true, contains: []string{"limits", "config", "schedule"},
+	Name: "task", Labels: `"PLUGIN" "NAME"`, Parent: "`policy` or `target`", repeats: true, contains: []string{"limits", "config", "schedule"},
 	Doc: "A task runs one plugin on a set of targets. Its name is unique within the policy. " +
 		"It may contain one [limits](#limits), [config](#config) and [schedule](#schedule) block each. " +
 		"The strategy decides which segments the task must keep. `margin`, `keep_newest` and `recovery_window` can add to those segments, but never take any away.",
@@ -190,9 +208,9 @@ var language = []BlockType{{
 	Name: "limits", Parent: "`task`",
 	Doc: "Limits restrict the deletions of one run, for each queue manager.",
 	Fields: []schema.Field{
-		{Name: "max_deletes", Kind: schema.Int, Min: 1, Max: 1_000_000,
+		{Name: "max_deletes", Kind: schema.Int, Min: 1, Max: NoMaxDeletes,
 			Doc: "Maximum number of segments. If more are eligible, the oldest are deleted and a finding reports the rest (default no limit)."},
-		{Name: "max_percent", Kind: schema.Int, Min: 1, Max: 100,
+		{Name: "max_percent", Kind: schema.Int, Min: 1, Max: NoMaxPercent,
 			Doc: "If a run would delete more than this percentage of the segments on the system, it deletes none, and reports a critical finding (default no limit)."},
 	},
 }, {

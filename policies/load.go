@@ -162,6 +162,7 @@ func readAll(checks Checks, paths []string) *reader {
 	if allFilesRead { // an unreadable file may define the names that seem to be missing
 		for _, p := range r.config.Policies {
 			*r.diags = append(*r.diags, r.config.checkStoreReferences(p)...)
+			*r.diags = append(*r.diags, r.config.checkTargetLabel(p)...)
 		}
 		r.checkMembers()
 		r.warnUnknownTargets()
@@ -245,7 +246,7 @@ func (r *reader) readFile(s *source) bool {
 // checkDuplicates reports names that are defined twice, which the HCL parser accepts. All
 // targets share one namespace, because runs and holds identify them by name alone.
 func (r *reader) checkDuplicates() {
-	reportDuplicates(r.diags, "policy", r.config.Policies, func(p Policy) (string, Position) { return p.Name, p.At })
+	reportDuplicates(r.diags, "policy", Variants(r.config.Policies), func(p []Policy) (string, Position) { return p[0].Name, p[0].At })
 	reportDuplicates(r.diags, "target", r.config.Targets, func(t Target) (string, Position) { return t.Name, t.At })
 	reportDuplicates(r.diags, "store", r.config.Stores, func(s Store) (string, Position) { return s.Name, s.At })
 	reportDuplicates(r.diags, "notify", r.config.Channels, func(c Channel) (string, Position) { return c.Name, c.At })

@@ -229,9 +229,9 @@ func FuzzLoad(f *testing.F) {
 		}
 		c, err := Load(testChecks(), path)
 		if err == nil {
-			for _, p := range c.Policies {
-				if Describe(p) == "" || len(Diff(p, p)) != 0 || len(Digest(p)) != 64 {
-					t.Errorf("cannot describe policy %q", p.Name)
+			for _, p := range Variants(c.Policies) {
+				if Describe(p) == "" || len(Diff(p, p)) != 0 || len(Digest(p[0])) != 64 {
+					t.Errorf("cannot describe policy %q", p[0].Name)
 				}
 			}
 			return

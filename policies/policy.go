@@ -14,14 +14,22 @@ import (
 )
 
 // Policy defines which tasks run on which targets, and when.
+//
+// A policy with target blocks is loaded as several values of the same name, its variants. The first
+// is for the targets without a block, and one follows for each block. The tasks of a variant have
+// the resolved settings, and match only the targets of that variant. So code that selects tasks with
+// [Task.Matches] always gets the settings of its target, and need not know of blocks.
 type Policy struct {
 	Name        string
+	Target      string      // the label of the target block that this variant includes, or ""
 	Description string      // optional
 	Schedule    *Schedule   // nil for manual runs only
 	Tasks       []Task      // in file order; there is at least one
 	StoreTasks  []StoreTask // scheduled verification and pruning of the stores
 	Bundled     bool        // built into mqhk
 	External    bool        // from a file that was named, and is not part of the configuration
+	// Warnings are about the target block of an external policy. The others are in [Configuration].
+	Warnings Diagnostics
 	// Extends names the bundled policy from which the tasks were copied, if any. The
 	// other fields hold the effective settings.
 	Extends string
@@ -32,6 +40,11 @@ type Policy struct {
 	targets   []string // the targets argument, which restricts all tasks
 	exclude   []string // the exclude argument, which each task includes in its own
 	extendsAt Position // position of the extends argument
+
+	scope       scope
+	written     *block  // the policy block, in which extends has been resolved
+	targetBlock *block  // nil if Target is empty
+	general     *Policy // the first variant; nil if Target is empty
 }
 
 // Task runs one plugin on the targets that match its patterns.
@@ -64,6 +77,7 @@ type Task struct {
 	// where the task is defined, for diagnostics
 	At Position
 
+	scope         scope              // of its variant of the policy
 	mode          Mode               // its own or else the policy's; see [Policy.ModeOf]
 	traits        PluginTraits       // of its plugin
 	defaultAllow  Capabilities       // value of Allow when there is no allow argument
@@ -159,8 +173,12 @@ const DefaultTimeout = 2 * time.Hour
 // use all platforms. The tasks of a bundled policy, or of one that extends it, are
 // therefore listed only if none of them matches.
 func (p Policy) UnmatchedTasks(targets []mq.Target) []string {
+	if p.Target != "" { // the first variant answers for all
+		return nil
+	}
 	var names []string
 	for _, task := range p.Tasks {
+		task.scope = scope{}
 		if !slices.ContainsFunc(targets, task.Matches) {
 			names = append(names, task.Name)
 		}
@@ -238,7 +256,7 @@ func (t StoreTask) Name() string {
 // no plugin. Its targets are those of p's tasks, except those for z/OS, which uses no stores.
 // A prune also leaves out the tasks that override the mode with plan, and those for files.
 func (p Policy) AsTask(s StoreTask) Task {
-	task := Task{Name: s.Name(), Store: s.Store, Schedule: &s.Schedule, At: s.At}
+	task := Task{Name: s.Name(), Store: s.Store, Schedule: &s.Schedule, At: s.At, scope: p.scope}
 	for _, t := range p.Tasks {
 		isPaused := p.mode == Apply && p.ModeOf(t) == Plan
 		if !t.isZOSOnly() && (!isPaused && !t.IsForFiles() || s.Operation != PruneStore) {
@@ -412,10 +430,28 @@ func (t Task) Matches(target mq.Target) bool {
 
 // Selects reports whether the task's targets include a target, and nothing excludes it.
 func (t Task) Selects(target mq.Target) bool {
+	return t.scope.includes(target.Name) && t.hasPatternFor(target)
+}
+
+// hasPatternFor is like Selects, but ignores which variant of the policy is for the target.
+func (t Task) hasPatternFor(target mq.Target) bool {
 	if !target.Matches(t.Targets) || target.Matches(t.Exclude) {
 		return false
 	}
-	return len(t.sources) == 0 || slices.ContainsFunc(t.sources, func(source Task) bool { return source.Selects(target) })
+	return len(t.sources) == 0 || slices.ContainsFunc(t.sources, func(source Task) bool { return source.hasPatternFor(target) })
+}
+
+// WithTargets returns a copy of p whose tasks keep their settings, but run on the targets that match the patterns.
+func (p Policy) WithTargets(patterns ...string) Policy {
+	p.Target = ""
+	p.scope = scope{}
+	p.Tasks = slices.Clone(p.Tasks)
+	for i := range p.Tasks {
+		p.Tasks[i].Targets = patterns
+		p.Tasks[i].Exclude = nil
+		p.Tasks[i].scope = scope{}
+	}
+	return p
 }
 
 // isZOSOnly reports whether the task can run only on z/OS.

@@ -30,6 +30,14 @@ func (r *reader) readPolicy(b *block) {
 			r.reportMissing(p.At, "missing task block", `write task "plugin" "name" { ... }, or extends = "conservative"`)
 		}
 	}
+	r.config.Policies = append(r.config.Policies, r.readVariants(p, b)...)
+}
+
+// readBody returns p with the settings and tasks in b.
+func (r *reader) readBody(p Policy, b *block) Policy {
+	p.Schedule = nil
+	p.Tasks = nil
+	p.StoreTasks = nil
 	p.Description = strings.Join(strings.Fields(b.text("description")), " ")
 	p.mode = modeOf(b, Plan)
 	p.Schedule = r.readSchedule(b, p)
@@ -63,11 +71,11 @@ func (r *reader) readPolicy(b *block) {
 			r.diags.add(s.Trigger.At, "trigger not supported on z/OS", "z/OS has no log file system or ASP to check; remove the trigger and run the task more often")
 		}
 	}
-	r.config.Policies = append(r.config.Policies, p)
+	return p
 }
 
 func (r *reader) readTask(b *block, p Policy) Task {
-	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), mode: modeOf(b, p.mode), args: b.args}
+	t := Task{Plugin: b.labels[0], Schedule: r.readSchedule(b, p), mode: modeOf(b, p.mode), args: b.args, scope: p.scope}
 	t.Name, t.At = r.label(b, 1)
 	b.decode(&t)
 	r.warnShortWindow(b, t.RecoveryWindow)
@@ -98,7 +106,9 @@ func (r *reader) readTask(b *block, p Policy) Task {
 		return t
 	}
 	r.require(b)
-	r.check(b, "directories", "invalid directory", checkDirectory)
+	if len(b.list("directories")) > 0 { // with an empty list, a target block removes those of the policy
+		r.check(b, "directories", "invalid directory", checkDirectory)
+	}
 	r.check(b, "store", "invalid name", checkName)
 	if !b.args["targets"].inherited {
 		r.readPatterns(b, checkPattern)

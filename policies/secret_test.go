@@ -46,7 +46,7 @@ func TestConfigurationHidesSecrets(t *testing.T) {
 	var output strings.Builder
 	fmt.Fprintf(&output, "%v %+v %#v", c, c, c)
 	for _, p := range c.Policies {
-		fmt.Fprintf(&output, "%+v %s %s", p, Describe(p), Diff(p, Bundled(testChecks())[0]))
+		fmt.Fprintf(&output, "%+v %s %s", p, Describe([]Policy{p}), diffVariants(p, Bundled(testChecks())[0]))
 	}
 	marshalled, err := json.Marshal(c)
 	if err != nil {

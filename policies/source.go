@@ -95,6 +95,8 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
 }
 
+func (p Position) withoutColumn() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
+
 // hidden replaces text in a diagnostic that may be a secret.
 const hidden = "(hidden)"
 

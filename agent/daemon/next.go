@@ -21,7 +21,8 @@ type UpcomingRuns struct {
 type TaskSchedule struct {
 	Policy   string        `json:"policy"`
 	Task     string        `json:"task"`
-	Plugin   string        `json:"plugin"` // empty for a store task
+	Target   string        `json:"target,omitempty"` // set if a target block gives the task another mode or store there
+	Plugin   string        `json:"plugin"`           // empty for a store task
 	Cron     string        `json:"cron,omitempty"`
 	Timezone string        `json:"timezone,omitempty"`
 	Mode     string        `json:"mode,omitempty"`
@@ -56,8 +57,15 @@ func ListUpcomingRuns(s *service.Service, policyNames []string, from time.Time, 
 	}
 	for _, policy := range selected {
 		for _, task := range policy.AllTasks() {
-			if len(config.Targets) == 0 || slices.ContainsFunc(config.TargetsOf(task), hasConnection) {
-				result.Tasks = append(result.Tasks, newTaskSchedule(policy, task, from, count))
+			if len(config.Targets) > 0 && !slices.ContainsFunc(config.TargetsOf(task), hasConnection) {
+				continue
+			}
+			next := newTaskSchedule(policy, task, from, count)
+			isCovered := func(general TaskSchedule) bool {
+				return general.Target == "" && general.Policy == next.Policy && general.Task == next.Task && general.Mode == next.Mode
+			}
+			if next.Target == "" || !slices.ContainsFunc(result.Tasks, isCovered) {
+				result.Tasks = append(result.Tasks, next)
 			}
 		}
 	}
@@ -67,7 +75,7 @@ func ListUpcomingRuns(s *service.Service, policyNames []string, from time.Time, 
 func hasConnection(t policies.Target) bool { return t.Connection != nil }
 
 func newTaskSchedule(policy policies.Policy, task policies.Task, from time.Time, count int) TaskSchedule {
-	result := TaskSchedule{Policy: policy.Name, Task: task.Name, Plugin: task.Plugin, Runs: []UpcomingRun{}}
+	result := TaskSchedule{Policy: policy.Name, Task: task.Name, Target: policy.Target, Plugin: task.Plugin, Runs: []UpcomingRun{}}
 	block := policy.ScheduleOf(task)
 	if block == nil {
 		return result

@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -148,7 +147,7 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun, group follo
 	isHealthy = len(problems) == 0
 	var errs []error
 	for _, task := range d.Tasks() {
-		if task.isCustom() != group.isCustom {
+		if task.isCustom() != group.isCustom || !task.runsOn(r.Target) {
 			continue
 		}
 		r.Task = &task
@@ -173,12 +172,9 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun, group follo
 	return isHealthy, errors.Join(errs...)
 }
 
-// mayRecheck reports whether the task covers the target, and has no run in progress that would outdate the result.
+// mayRecheck reports whether the task has no run in progress that would outdate the result.
 func (d *Daemon) mayRecheck(ctx context.Context, r ScheduledRun) bool {
 	name := r.Target.Name
-	if !slices.ContainsFunc(r.Task.Targets, func(t mq.Target) bool { return t.Name == name }) {
-		return false
-	}
 	return d.state(name, r.Task.Name).runs.Load() == 0 && d.ledger.CheckUnclaimed(ctx, name, r.targetLease()) == nil
 }
 

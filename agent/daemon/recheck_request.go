@@ -35,7 +35,7 @@ func (d *Daemon) newestHold(ctx context.Context, target mq.Target) (int64, error
 }
 
 func (t Task) managesLogOf(target mq.Target) bool {
-	return t.Policy.Tasks[0].UsesStrategy() && slices.ContainsFunc(t.Targets, func(own mq.Target) bool { return own.Name == target.Name })
+	return t.Policy.Tasks[0].UsesStrategy() && t.runsOn(target)
 }
 
 // recheckOnce makes one recheck. If that is not possible now, the next round tries again.

@@ -161,7 +161,7 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 		return nil, Task{}, ctx.Err()
 	}
 	loaded := d.loaded.Load()
-	i := slices.IndexFunc(loaded.tasks, func(t Task) bool { return t.Name == r.Task.Name })
+	i := slices.IndexFunc(loaded.tasks, func(t Task) bool { return t.Name == r.Task.Name && t.runsOn(r.Target) })
 	if i < 0 {
 		return nil, Task{}, ErrUnscheduled
 	}
@@ -170,9 +170,6 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 		task.Settings.Mode = r.Task.Settings.Mode // a run that was due as a dry run stays one
 	}
 	j := slices.IndexFunc(task.Targets, func(t mq.Target) bool { return t.Name == r.Target.Name })
-	if j < 0 {
-		return nil, Task{}, ErrUnscheduled
-	}
 	task.Targets = []mq.Target{task.Targets[j]}
 	return loaded, task, nil
 }

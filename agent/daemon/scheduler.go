@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/repeat"
 )
 
 // DefaultStopTimeout is how long a stopping agent waits for runs to end. It is below
@@ -106,7 +107,7 @@ type Scheduler struct {
 	updates     chan []schedule.Entry
 
 	mu        sync.Mutex
-	tasks     map[string]*Task         // by name of the schedule entry; the latest version of each
+	tasks     map[string][]*Task       // by name of the schedule entry; the latest version of each
 	watches   map[string]*watchList    // likewise
 	intervals map[string]time.Duration // of the watches, by target
 	states    map[[2]string]*taskState // by target and task
@@ -155,7 +156,7 @@ func newScheduler(l Ledger, runner Runner, log *slog.Logger) *Scheduler {
 		Ledger: l, Run: runner, Log: log, Clock: schedule.SystemClock(),
 		slots: semaphore.NewWeighted(maxParallelRuns), watchSlots: semaphore.NewWeighted(maxParallelWatches),
 		customSlots: semaphore.NewWeighted(maxParallelRuns),
-		updates:     make(chan []schedule.Entry, 1), tasks: map[string]*Task{}, states: map[[2]string]*taskState{},
+		updates:     make(chan []schedule.Entry, 1), tasks: map[string][]*Task{}, states: map[[2]string]*taskState{},
 		watches: map[string]*watchList{}, intervals: map[string]time.Duration{},
 	}
 }
@@ -202,13 +203,23 @@ func (s *Scheduler) replace(ctx context.Context, tasks []Task, watched []mq.Targ
 func (s *Scheduler) register(tasks []Task, watched []mq.Target, isReload bool) (entries []schedule.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	for _, t := range slices.Concat(tasks, blackoutDryRuns(tasks)) {
-		entry := t.Entry
-		entry.Name = t.entryName()
-		if isReload || s.tasks[entry.Name] == nil { // a reload may precede the start of the loop
-			s.tasks[entry.Name] = &t
+	for _, group := range repeat.Group(slices.Concat(tasks, blackoutDryRuns(tasks)), Task.entryName) {
+		entry := group[0].Entry
+		entry.Name = group[0].entryName()
+		if group[0].skipsBlackouts {
+			entry.JitterSeed = group[0].Name // as in the status, which calculates when a run is overdue
 		}
-		if len(t.Targets) > 0 {
+		var members []*Task
+		for _, t := range group {
+			members = append(members, &t)
+			if entry.Last.IsZero() || !t.Last.IsZero() && t.Last.Before(entry.Last) {
+				entry.Last = t.Last
+			}
+		}
+		if isReload || s.tasks[entry.Name] == nil { // a reload may precede the start of the loop
+			s.tasks[entry.Name] = members
+		}
+		if len(group[0].Targets) > 0 {
 			entries = append(entries, entry)
 		}
 	}
@@ -229,19 +240,23 @@ func (s *Scheduler) register(tasks []Task, watched []mq.Target, isReload bool) (
 	return entries
 }
 
+// task returns one of the tasks of a schedule entry, or nil.
 func (s *Scheduler) task(name string) *Task {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.tasks[name]
+	if tasks := s.tasks[name]; len(tasks) > 0 {
+		return tasks[0]
+	}
+	return nil
 }
 
 // Fire runs a task on each of its targets, or watches the targets of a list.
 func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 	s.mu.Lock()
-	task := s.tasks[due.Entry]
+	tasks := s.tasks[due.Entry]
 	list := s.watches[due.Entry]
 	s.mu.Unlock()
-	scheduled := ScheduledRun{Task: task, Key: due.Occurrence.Key, At: due.Occurrence.At, Start: due.Start, Batch: new(run.Batch)}
+	scheduled := ScheduledRun{Key: due.Occurrence.Key, At: due.Occurrence.At, Start: due.Start, Batch: new(run.Batch)}
 	if due.Entry == followUpName {
 		s.FollowUp(ctx, scheduled)
 		return
@@ -250,8 +265,8 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 		s.forEachTarget(ctx, scheduled, list.targets, func(ctx context.Context, r ScheduledRun) { s.watch(ctx, list, r) })
 		return
 	}
-	if task.replaces != nil {
-		window, inBlackout := task.replaces.BlackoutAt(due.Start)
+	if replaced := tasks[0].replaces; replaced != nil {
+		window, inBlackout := replaced.BlackoutAt(due.Start)
 		if !inBlackout {
 			return
 		}
@@ -260,7 +275,18 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 	if late := s.Clock.Now().Sub(due.Start); late > lateTolerance {
 		scheduled.Late = late.Round(time.Second)
 	}
-	s.forEachTarget(ctx, scheduled, task.Targets, s.enqueue)
+	var targets []mq.Target
+	taskOn := map[string]*Task{}
+	for _, task := range tasks {
+		targets = append(targets, task.Targets...)
+		for _, target := range task.Targets {
+			taskOn[target.Name] = task
+		}
+	}
+	s.forEachTarget(ctx, scheduled, targets, func(ctx context.Context, r ScheduledRun) {
+		r.Task = taskOn[r.Target.Name]
+		s.enqueue(ctx, r)
+	})
 }
 
 // forEachTarget calls perform with a copy of scheduled for each target. With a simulated clock
@@ -309,7 +335,7 @@ func (s *Scheduler) OnSkip(skipped schedule.Skipped) {
 // enqueue completes a run after the task's previous run on the target. Only one run may
 // wait, so that a slow target does not build up a backlog.
 func (s *Scheduler) enqueue(ctx context.Context, r ScheduledRun) {
-	state := s.state(r.Target.Name, r.Task.entryName())
+	state := s.state(r.Target.Name, r.Task.queueName())
 	defer state.runs.Add(-1)
 	if state.runs.Add(1) > 2 {
 		s.logger(r).Warn("run skipped: an earlier run is still waiting")

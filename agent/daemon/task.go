@@ -20,7 +20,8 @@ var (
 	ErrNoTarget   = errors.New("no scheduled task matches a target")
 )
 
-// Task is a task of a policy with its schedule.
+// Task is a task of a policy with its schedule. If some targets have settings of their own, there
+// are several values of the same name, and each target belongs to one of them.
 type Task struct {
 	schedule.Entry                 // named POLICY/TASK, as in the ledger
 	Policy         policies.Policy // contains only this task
@@ -31,6 +32,9 @@ type Task struct {
 	warnUnmatched bool // see [policies.Policy.UnmatchedTasks]
 	// replaces is set in the result of blackoutDryRuns, and is the schedule of the apply.
 	replaces *policies.Schedule
+	// skipsBlackouts is set for a task in mode plan that is in mode apply on other targets, where a
+	// blackout can postpone it. It needs an entry of its own in the schedule loop.
+	skipsBlackouts bool
 }
 
 // blackoutDryRuns returns a task in mode plan for each one that a blackout can postpone. It
@@ -53,10 +57,23 @@ func blackoutDryRuns(tasks []Task) []Task {
 // IsBlackoutDryRun reports whether t runs in place of an apply that a blackout postpones.
 func (t Task) IsBlackoutDryRun() bool { return t.replaces != nil }
 
+func (t Task) runsOn(target mq.Target) bool {
+	return slices.ContainsFunc(t.Targets, func(own mq.Target) bool { return own.Name == target.Name })
+}
+
 func (t Task) isCustom() bool { return slices.ContainsFunc(t.Policy.Tasks, policies.Task.IsCustom) }
 
-// entryName returns the name of the task in the schedule loop.
+// entryName returns the name of the task in the schedule loop. Tasks with the same entry name are
+// due at the same times.
 func (t Task) entryName() string {
+	if t.skipsBlackouts {
+		return t.Name + " (plan)"
+	}
+	return t.queueName()
+}
+
+// queueName is equal for the runs that must follow each other on a target.
+func (t Task) queueName() string {
 	if t.replaces != nil {
 		return t.Name + " (blackout)"
 	}
@@ -85,12 +102,27 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 			if i >= len(p.Tasks) {
 				task.StoreTask = &p.StoreTasks[i-len(p.Tasks)]
 			}
-			if j := slices.IndexFunc(tasks, func(other Task) bool { return other.Name == task.Name }); j >= 0 {
+			isDuplicate := func(other Task) bool { return other.Name == task.Name && other.Policy.Target == p.Target }
+			if j := slices.IndexFunc(tasks, isDuplicate); j >= 0 {
 				first := tasks[j].Policy.Tasks[0]
 				return nil, fmt.Errorf("%s: duplicate task %s, also defined at %s: scheduled tasks need unique names", t.At, task.Name, first.At)
 			}
-			tasks = append(tasks, task)
+			if p.Target == "" || len(task.Targets) > 0 {
+				tasks = append(tasks, task)
+			}
 		}
+	}
+	hasTargets := map[string]bool{}
+	hasBlackouts := map[string]bool{}
+	for _, t := range tasks {
+		if len(t.Targets) > 0 {
+			hasTargets[t.Name] = true
+			hasBlackouts[t.Name] = hasBlackouts[t.Name] || len(t.Settings.Blackouts) > 0
+		}
+	}
+	tasks = slices.DeleteFunc(tasks, func(t Task) bool { return len(t.Targets) == 0 && hasTargets[t.Name] })
+	for i, t := range tasks {
+		tasks[i].skipsBlackouts = hasBlackouts[t.Name] && len(t.Settings.Blackouts) == 0
 	}
 	switch {
 	case len(tasks) == 0:

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"cmp"
 	"crypto/sha256"
 	"encoding/binary"
 	"fmt"
@@ -13,9 +14,11 @@ import (
 // Entry is a named schedule for [Loop]. Each scheduled time of an entry is an
 // [Occurrence], which is either run or skipped.
 type Entry struct {
-	Name     string // see [Name]; also seeds the jitter
-	Schedule Schedule
-	Settings policies.Schedule // its jitter, blackouts, timeout and limit for catching up
+	Name string // see [Name]
+	// JitterSeed replaces Name in the calculation of the jitter, if it is set.
+	JitterSeed string
+	Schedule   Schedule
+	Settings   policies.Schedule // its jitter, blackouts, timeout and limit for catching up
 	// Last is the time of the last occurrence that is known to have been run or skipped.
 	// Occurrences between Last and now count as missed. If Last is zero, no occurrence
 	// counts as missed.
@@ -56,7 +59,7 @@ func (e Entry) due(occurrence Occurrence) Due {
 			maxDelay = min(maxDelay, next.At.Sub(occurrence.At)-time.Second)
 		}
 	}
-	start := occurrence.At.Add(Jitter(e.Name, occurrence.Key, maxDelay))
+	start := occurrence.At.Add(Jitter(cmp.Or(e.JitterSeed, e.Name), occurrence.Key, maxDelay))
 	end, _ := e.Settings.AfterBlackout(start) // validation rejects windows without an end
 	return Due{Entry: e.Name, Occurrence: occurrence, Start: end, Postponed: end.After(start)}
 }

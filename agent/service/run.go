@@ -196,7 +196,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	}
 	var constraints []run.Constraint
 	var objection error
-	for _, policy := range sess.Policies {
+	for _, policy := range policies.For(sess.Policies, target.Name) {
 		// On z/OS, many tasks do not concern the log at all.
 		tasks := slices.DeleteFunc(tasksOn(target, policy), func(t policies.Task) bool { return t.IsForFiles() || target.Platform == mq.ZOS && !t.MayDelete() })
 		for _, task := range tasks {

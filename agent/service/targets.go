@@ -67,6 +67,22 @@ func (s *Session) resolveTargets(ctx context.Context, config *policies.Configura
 	return targets, InvalidError(err)
 }
 
+// FindTarget returns the one configured target that a value of --target selects.
+func FindTarget(config *policies.Configuration, pattern string) (mq.Target, error) {
+	var all []mq.Target
+	for _, t := range config.Targets {
+		all = append(all, t.Target)
+	}
+	selected, err := selectTargets(all, []string{pattern})
+	if err != nil {
+		return mq.Target{}, InvalidError(err)
+	}
+	if len(selected) > 1 {
+		return mq.Target{}, InvalidErrorf("this command needs one target: name one of %s", mq.JoinTargets(selected))
+	}
+	return selected[0], nil
+}
+
 // connector sets up the connection of a target.
 type connector func(mq.Target) (connection, error)
 

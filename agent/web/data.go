@@ -203,7 +203,8 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 	data.Findings = append(slices.Clone(data.Target.Findings), data.Info...)
 	slices.SortStableFunc(data.Runs, func(a, b *fleet.Run) int { return cmp.Compare(b.ID, a.ID) })
 	for _, task := range h.daemon.Tasks() {
-		if next := task.Upcoming(time.Now(), 1); len(next) > 0 && slices.ContainsFunc(data.Tasks, func(t fleet.Task) bool { return t.Name == task.Name }) {
+		isShown := slices.ContainsFunc(data.Tasks, func(t fleet.Task) bool { return t.Name == task.Name && t.Mode == task.Settings.Mode })
+		if next := task.Upcoming(time.Now(), 1); len(next) > 0 && isShown {
 			data.NextRuns[task.Name] = next[0].Start
 		}
 	}

@@ -83,7 +83,11 @@ func writeUpcomingRuns(out *cliutil.Text, result daemon.UpcomingRuns) {
 		if i > 0 {
 			out.Printf("\n")
 		}
-		out.Printf("policy %s, task %s: ", task.Policy, strings.TrimSpace(task.Plugin+" "+task.Task))
+		out.Printf("policy %s, task %s", task.Policy, strings.TrimSpace(task.Plugin+" "+task.Task))
+		if task.Target != "" {
+			out.Printf(", only on %s", task.Target)
+		}
+		out.Printf(": ")
 		if task.Cron == "" {
 			out.Printf("no schedule, manual runs only\n")
 			continue

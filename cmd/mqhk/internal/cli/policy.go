@@ -18,13 +18,26 @@ import (
 func (a *app) policyCommand() *cobra.Command {
 	cmd := cliutil.Group("policy", "Show, validate and compare policies")
 	var printSource, all bool
+	var target string
 	show := &cobra.Command{
-		Use:   "show [NAME|FILE]...",
-		Short: "Describe policies (default your own), or print their source",
-		RunE:  func(_ *cobra.Command, args []string) error { return a.policyShow(args, printSource, all) },
+		Use:     "show [NAME|FILE]...",
+		Short:   "Describe policies (default your own), or print their source",
+		Example: "  mqhk policy show nightly --target QM1",
+		RunE: func(cmd *cobra.Command, args []string) error {
+			switch {
+			case printSource:
+				return a.policySource(args)
+			case cmd.Flags().Changed("target"):
+				return a.policyShowFor(args, target)
+			}
+			return a.policyShow(args, all)
+		},
 	}
 	show.Flags().BoolVar(&printSource, "source", false, "print the HCL source of a bundled policy, as a template for your own")
 	show.Flags().BoolVar(&all, "all", false, "also describe the tasks that match no configured target")
+	show.Flags().StringVar(&target, "target", "", "show only the settings that apply to the target `NAME`")
+	show.MarkFlagsMutuallyExclusive("target", "all")
+	show.MarkFlagsMutuallyExclusive("target", "source")
 	cmd.AddCommand(
 		show,
 		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Validate policy files and report all errors",
@@ -48,17 +61,10 @@ func (a *app) policyNames() []string {
 	if err != nil {
 		return nil
 	}
-	var names []string
-	for _, p := range configuration.Policies {
-		names = append(names, p.Name)
-	}
-	return names
+	return policies.Names(configuration.Policies)
 }
 
-func (a *app) policyShow(names []string, printSource, all bool) error {
-	if printSource {
-		return a.policySource(names)
-	}
+func (a *app) policyShow(names []string, all bool) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
@@ -69,15 +75,41 @@ func (a *app) policyShow(names []string, printSource, all bool) error {
 	}
 	var targets []mq.Target
 	if !all {
-		for _, t := range configuration.Targets {
-			targets = append(targets, t.Target)
-		}
+		targets = configuredTargets(configuration)
 	}
 	var texts []string
-	for _, p := range selected {
-		texts = append(texts, policies.Describe(p, targets...))
+	for _, variants := range policies.Variants(selected) {
+		texts = append(texts, policies.Describe(variants, targets...))
 	}
 	return a.Print(strings.Join(texts, "\n"))
+}
+
+func (a *app) policyShowFor(names []string, targetName string) error {
+	configuration, err := a.Service().LoadConfig()
+	if err != nil {
+		return err
+	}
+	selected, err := service.SelectPolicies(configuration, names)
+	if err != nil {
+		return err
+	}
+	target, err := service.FindTarget(configuration, targetName)
+	if err != nil {
+		return err
+	}
+	var texts []string
+	for _, variants := range policies.Variants(selected) {
+		texts = append(texts, policies.DescribeFor(variants, target))
+	}
+	return a.Print(strings.Join(texts, "\n"))
+}
+
+func configuredTargets(configuration *policies.Configuration) []mq.Target {
+	var targets []mq.Target
+	for _, t := range configuration.Targets {
+		targets = append(targets, t.Target)
+	}
+	return targets
 }
 
 // policySource prints the source of bundled policies. It ignores errors in the
@@ -111,7 +143,7 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	}
 	dir, _ := a.Service().FindConfig()
 	location := cmp.Or(strings.Join(paths, ", "), dir, "the bundled policies (no configuration directory found)")
-	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(service.SitePolicies(config)), "policy"),
+	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(policies.Names(service.SitePolicies(config))), "policy"),
 		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location))
 }
 
@@ -120,18 +152,18 @@ func (a *app) policyDiff(oldName, newName string) error {
 	if err != nil {
 		return err
 	}
-	var pair [2]policies.Policy
+	var pair [2][]policies.Policy
 	for i, name := range []string{oldName, newName} {
 		found, err := service.SelectPolicies(configuration, []string{name})
 		if err != nil {
 			return err
 		}
-		if len(found) != 1 {
-			return cliutil.Usagef("%s contains %d policies; name exactly one", name, len(found))
+		if count := len(policies.Names(found)); count != 1 {
+			return cliutil.Usagef("%s contains %d policies; name exactly one", name, count)
 		}
-		pair[i] = found[0]
+		pair[i] = found
 	}
-	lines := policies.Diff(pair[0], pair[1])
+	lines := policies.Diff(pair[0], pair[1], configuredTargets(configuration)...)
 	if len(lines) == 0 {
 		return a.Print("the policies are equivalent\n")
 	}

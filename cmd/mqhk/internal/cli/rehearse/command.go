@@ -177,22 +177,24 @@ func (r *result) selectPolicies(user *service.Service, names []string) ([]servic
 		}
 	}
 	var overrides []service.Override
-	for _, p := range selected {
-		p.Tasks = slices.DeleteFunc(slices.Clone(p.Tasks), policies.Task.IsForFiles) // they do not affect the log
-		tasks, subject := r.tasksFor(p, config)
+	for _, variants := range policies.Variants(selected) {
+		p, subject := r.tasksFor(variants, config)
+		tasks := p.Tasks
 		switch {
 		case len(tasks) == 0 && len(names) > 0:
 			return nil, cliutil.Usagef("policy %s has no task for %s; choose another --policy, --platform or --like", p.Name, subject)
 		case len(tasks) == 0:
 			r.Notes = append(r.Notes, fmt.Sprintf("Policy %s was skipped: it has no task for %s.", p.Name, subject))
 			continue
-		case len(tasks) < len(tasksOnPlatform(p, r.Platform)):
+		case p.Target != "":
+			r.Notes = append(r.Notes, fmt.Sprintf("Policy %s ran with its settings for %s.", p.Name, subject))
+		case len(tasks) < len(tasksOnPlatform(withoutFileTasks(variants[0]), r.Platform)):
 			r.Notes = append(r.Notes, fmt.Sprintf("Policy %s ran only its tasks for %s.", p.Name, subject))
 		}
 		if p.Bundled && r.Like != nil {
 			r.useImageSettings(tasks)
 		}
-		overrides = append(overrides, service.Override{Policy: adaptPolicy(p, tasks), Plugins: plugins})
+		overrides = append(overrides, service.Override{Policy: adaptPolicy(p), Plugins: plugins})
 	}
 	if len(overrides) == 0 {
 		return nil, cliutil.Usagef("no policy has a task for platform %s; choose another --platform", r.Platform)

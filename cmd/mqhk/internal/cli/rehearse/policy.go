@@ -10,21 +10,40 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// tasksFor returns the tasks of p to rehearse, and the target or platform for which they were
-// chosen. A policy may have different tasks for different targets, which must not be mixed.
-func (s *scenario) tasksFor(p policies.Policy, config *policies.Configuration) (tasks []policies.Task, subject string) {
-	tasksOn := func(target mq.Target) []policies.Task {
-		return slices.DeleteFunc(slices.Clone(p.Tasks), func(t policies.Task) bool { return !t.Selects(target) })
+// tasksFor returns the variant of a policy to rehearse, with only the tasks to rehearse, and the
+// target or platform for which they were chosen. A policy may have different tasks and settings
+// for different targets, which must not be mixed.
+func (s *scenario) tasksFor(variants []policies.Policy, config *policies.Configuration) (_ policies.Policy, subject string) {
+	on := func(target mq.Target) policies.Policy {
+		p := withoutFileTasks(policies.For(variants, target.Name)[0])
+		p.Tasks = slices.DeleteFunc(p.Tasks, func(t policies.Task) bool { return !t.Selects(target) })
+		return p
 	}
 	if s.Like != nil {
-		return tasksOn(mq.Target{Name: s.Like.Target, Platform: s.Platform}), s.Like.Target
+		return on(mq.Target{Name: s.Like.Target, Platform: s.Platform}), s.Like.Target
 	}
+	var exception policies.Policy // it counts only if every target has a block
 	for _, target := range config.Targets {
-		if tasks := tasksOn(target.Target); target.Platform == s.Platform && len(tasks) > 0 {
-			return tasks, target.Name
+		switch p := on(target.Target); {
+		case target.Platform != s.Platform || len(p.Tasks) == 0:
+		case p.Target == "":
+			return p, target.Name
+		case exception.Target == "":
+			exception = p
 		}
 	}
-	return tasksOnPlatform(p, s.Platform), "platform " + string(s.Platform)
+	if exception.Target != "" {
+		return exception, exception.Target
+	}
+	p := withoutFileTasks(variants[0])
+	p.Tasks = tasksOnPlatform(p, s.Platform)
+	return p, "platform " + string(s.Platform)
+}
+
+// withoutFileTasks returns a copy of p without the tasks that do not affect the log.
+func withoutFileTasks(p policies.Policy) policies.Policy {
+	p.Tasks = slices.DeleteFunc(slices.Clone(p.Tasks), policies.Task.IsForFiles)
+	return p
 }
 
 // useImageSettings gives the tasks of a bundled policy the image settings that the site wrote
@@ -57,8 +76,10 @@ func tasksOnPlatform(p policies.Policy, platform mq.Platform) []policies.Task {
 	})
 }
 
-// adaptPolicy returns a copy of p that applies the given tasks to the simulated target.
-func adaptPolicy(p policies.Policy, tasks []policies.Task) policies.Policy {
+// adaptPolicy returns a copy of p that applies its tasks to the simulated target.
+func adaptPolicy(p policies.Policy) policies.Policy {
+	p = p.WithTargets("*/" + targetName)
+	tasks := p.Tasks
 	// A task without a schedule runs when the bundled policies do.
 	nightly := policies.Bundled(policies.Checks{})[0].Schedule
 	for i := range tasks {
@@ -70,10 +91,7 @@ func adaptPolicy(p policies.Policy, tasks []policies.Task) policies.Policy {
 		schedule.Mode = policies.Apply
 		schedule.Trigger = nil
 		tasks[i].Schedule = &schedule
-		tasks[i].Targets = []string{"*/" + targetName}
-		tasks[i].Exclude = nil
 	}
-	p.Tasks = tasks
 	p.StoreTasks = slices.Clone(p.StoreTasks)
 	for i, t := range p.StoreTasks {
 		if t.Operation == policies.PruneStore {

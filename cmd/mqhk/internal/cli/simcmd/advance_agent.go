@@ -104,7 +104,7 @@ func (r *agentResult) add(scheduled daemon.ScheduledRun, rec record.Record) {
 	case rec.Run.Trigger != "":
 		name = run.TriggeredName(name)
 	}
-	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name })
+	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name && t.Mode == string(task.Settings.Mode) })
 	if i < 0 {
 		i = len(r.Tasks)
 		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Settings.Mode), Findings: []string{}})

@@ -1,0 +1,224 @@
+package policies
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/hcl/v2/hclwrite"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/plugins/sdk/schema"
+)
+
+// Change gives one setting a new value on one target.
+type Change struct {
+	Task    string // its name; empty for an argument of the target block itself
+	Setting string // such as "margin", "limits.max_percent" or "config.interval"
+	Value   string // in the syntax of a policy file
+}
+
+var settingPath = lazyregexp.New(`^(?:limits\.|config\.)?\w+$`)
+
+// TargetBlock returns the text of the target block that makes the changes on the named target. p is
+// the variant of the policy for that target. The text includes all settings of an existing block,
+// and so replaces it. It is an error if the configuration would be invalid with that block.
+func (c *Configuration) TargetBlock(p Policy, target string, changes []Change) (string, error) {
+	text, err := draftTargetBlock(p, target, changes)
+	if err != nil {
+		return "", err
+	}
+	r, b, err := c.parseBlock(p.At.File, text)
+	if err != nil {
+		return "", err
+	}
+	general := *cmp.Or(p.general, &p)
+	if r.checkTargetBlock(b, general) {
+		*r.diags = append(*r.diags, c.checkStoreReferences(r.readVariant(general, b))...)
+	}
+	return text, firstProblem(*r.diags)
+}
+
+// ExtendingPolicy returns the text of a new policy that extends a bundled one, and has a target block
+// with the changes for each of the named targets. Its other targets stay as they are. It is an error
+// if the configuration would be invalid with that policy.
+func (c *Configuration) ExtendingPolicy(bundled Policy, targets []string, changes []Change) (name, text string, err error) {
+	name = "custom"
+	for n := 2; slices.Contains(Names(c.Policies), name); n++ {
+		name = fmt.Sprint("custom-", n)
+	}
+	text = fmt.Sprintf("policy %q {\nextends = %q\n", name, bundled.Name)
+	// Without a policy of the site, the bundled ones make dry runs on all targets. This one takes their place.
+	if slices.ContainsFunc(c.Policies, func(p Policy) bool { return !p.Bundled }) {
+		text += "targets = " + quoteAll(targets) + "\n"
+	}
+	for _, target := range targets {
+		block, err := draftTargetBlock(bundled, target, changes)
+		if err != nil {
+			return "", "", err
+		}
+		text += block + "\n"
+	}
+	text = string(hclwrite.Format([]byte(text + "}")))
+	r, b, err := c.parseBlock(name+".hcl", text)
+	if err != nil {
+		return "", "", err
+	}
+	r.readPolicy(b)
+	for _, p := range r.config.Policies {
+		*r.diags = append(*r.diags, c.checkBase(p)...)
+		*r.diags = append(*r.diags, c.checkStoreReferences(p)...)
+	}
+	return name, text, firstProblem(*r.diags)
+}
+
+// parseBlock reads a text with one block as if it stood in the named file.
+func (c *Configuration) parseBlock(file, text string) (*reader, *block, error) {
+	s, problem := newSource(file, []byte(text))
+	if problem != nil {
+		return nil, nil, errors.New(problem.Summary)
+	}
+	body, diags := parse(s)
+	if err := firstProblem(diags); err != nil {
+		return nil, nil, err
+	}
+	r := newReader(c.checks)
+	r.source = s
+	return r, r.open(body.Blocks[0]), nil
+}
+
+// firstProblem returns the first error without its position, because the text is in no file yet.
+func firstProblem(diags Diagnostics) error {
+	d, found := findFirst(diags, func(d Diagnostic) bool { return !d.Warning })
+	if !found {
+		return nil
+	}
+	return errors.New(d.Summary + unless(d.Detail == "", ": %s", d.Detail))
+}
+
+func draftTargetBlock(p Policy, target string, changes []Change) (string, error) {
+	root := &draft{header: headerOf("target", target)}
+	if p.targetBlock != nil {
+		root = draftOf(p.targetBlock)
+	}
+	for _, change := range changes {
+		// An edit may come from a plugin. On one line, a value cannot add further arguments or blocks.
+		if !settingPath.MatchString(change.Setting) || strings.ContainsAny(change.Value, "\r\n") {
+			return "", fmt.Errorf("%q = %q is not a setting", change.Setting, change.Value)
+		}
+		d := root
+		if t, ok := p.task(change.Task); ok {
+			d = d.nested(headerOf("task", t.Plugin, t.Name))
+		}
+		name := change.Setting
+		if kind, argument, isNested := strings.Cut(name, "."); isNested {
+			d = d.nested(kind)
+			name = argument
+		}
+		d.set(name, change.Value)
+	}
+	return string(hclwrite.Format([]byte(root.String()))), nil
+}
+
+// draft is a block that is being written.
+type draft struct {
+	header    string
+	arguments []draftArgument
+	blocks    []*draft
+}
+
+type draftArgument struct{ name, value string }
+
+func headerOf(kind string, labels ...string) string {
+	for _, label := range labels {
+		kind += fmt.Sprintf(" %q", label)
+	}
+	return kind
+}
+
+// draftOf returns a block as its author has written it, but without comments.
+func draftOf(b *block) *draft {
+	d := &draft{header: headerOf(b.Name, b.labels...)}
+	inFileOrder := func(x, y setting) int { return cmp.Compare(x.namePos.from, y.namePos.from) }
+	for _, argument := range slices.SortedFunc(maps.Values(b.args), inFileOrder) {
+		at := argument.value.at
+		d.set(argument.name, string(at.source.text[at.from:at.to]))
+	}
+	d.blocks = mapSlice(b.blocks, draftOf)
+	return d
+}
+
+func (d *draft) set(name, value string) {
+	if i := slices.IndexFunc(d.arguments, func(a draftArgument) bool { return a.name == name }); i >= 0 {
+		d.arguments[i].value = value
+		return
+	}
+	d.arguments = append(d.arguments, draftArgument{name, value})
+}
+
+// nested returns the nested block with a header, and adds it if it is missing.
+func (d *draft) nested(header string) *draft {
+	inner, found := findFirst(d.blocks, func(inner *draft) bool { return inner.header == header })
+	if !found {
+		inner = &draft{header: header}
+		d.blocks = append(d.blocks, inner)
+	}
+	return inner
+}
+
+func (d *draft) String() string {
+	lines := []string{d.header + " {"}
+	for _, a := range d.arguments {
+		lines = append(lines, a.name+" = "+a.value)
+	}
+	lines = append(lines, mapSlice(d.blocks, (*draft).String)...)
+	return strings.Join(append(lines, "}"), "\n")
+}
+
+// BlockSets reports whether the target block of p has a task block with an argument.
+func (p Policy) BlockSets(t Task, argument string) bool {
+	if p.targetBlock == nil {
+		return false
+	}
+	task := p.targetBlock.find("task", t.Plugin, t.Name)
+	return task != nil && task.has(argument)
+}
+
+// SetsModePlan reports whether a task stays in mode plan if its policy or target block sets apply.
+func (p Policy) SetsModePlan(t Task) bool {
+	written := p.written.find("task", t.Plugin, t.Name)
+	return p.ModeOf(t) == Plan && (p.BlockSets(t, "mode") || written != nil && modeOf(written, Apply) == Plan)
+}
+
+// Setting returns the value that a setting has for a task of p, in the syntax of a policy file.
+// setting is as in [Change]. The result is "" if there is neither a value nor a known default.
+func (c *Configuration) Setting(p Policy, t Task, setting string) string {
+	if setting == "mode" {
+		return FormatValue(0, p.ModeOf(t))
+	}
+	if value, ok := p.properties(t)[strings.Replace(setting, ".", " ", 1)]; ok {
+		return value
+	}
+	field, _ := declaredBlock("task").field(setting)
+	if name, ok := strings.CutPrefix(setting, "config."); ok {
+		field, _ = c.checks.Plugins[t.Plugin].Field(name)
+	}
+	switch {
+	case field.Default != nil:
+		return FormatValue(field.Kind, field.Default)
+	case field.Kind == schema.Duration:
+		return `"0s"`
+	case field.Kind == schema.Bool:
+		return "false"
+	}
+	return ""
+}
+
+// The values of the limits that limit nothing. A target block cannot remove a limit of its policy.
+const (
+	NoMaxDeletes = 1_000_000
+	NoMaxPercent = 100
+)
