@@ -408,7 +408,7 @@ func (e Evidence) backedUp() proof {
 	return e.eachPlugin(checksBackups, func(t TaskEvidence) proof {
 		if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
 			return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
-				withRemedy(`The next apply saves the changes. Check that the task is in mode "apply", and whether a blackout postpones the apply.`)
+				withRemedy("The next apply saves the changes. `mqhk policy show --target {target}` shows whether the task applies, and whether a blackout postpones that.")
 		}
 		return proof{at: t.At}
 	})

@@ -36,14 +36,15 @@ var eventTypes = []policies.Event{policies.OnCritical, policies.OnWarning, polic
 
 // Limits on the size of a message. Mattermost splits one of more than 16,383 characters.
 const (
-	maxEvents     = 50 // of each type, in JSON
-	maxParagraphs = 4  // of each type, in Text
-	maxTargets    = 5  // in a paragraph
-	maxMessages   = 3  // in a paragraph
-	maxExcerpt    = 500
-	maxRemedy     = 700 // the longest of the catalog, with the longest names
-	maxReports    = 3
-	maxReportSize = 5 << 20 // of all attachments; mail servers often reject more than 10 MB
+	maxEvents       = 50 // of each type, in JSON
+	maxParagraphs   = 4  // of each type, in Text
+	maxTargets      = 5  // in a paragraph
+	maxMessages     = 3  // in a paragraph
+	maxExcerpt      = 500
+	maxRemedy       = 700 // the longest of the catalog, with the longest names
+	maxInstructions = 700 // for an edit; enough for the blocks of two instances
+	maxReports      = 3
+	maxReportSize   = 5 << 20 // of all attachments; mail servers often reject more than 10 MB
 )
 
 // Message is a notification. A webhook and a command receive it as JSON.
@@ -81,7 +82,13 @@ func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Code = finding.Code(excerpt(string(f.Code)))
 	f.Object = excerpt(f.Object)
 	f.Message = excerpt(f.Text(f.Target))
-	f.Remedy = truncate(escapeMarkup(oneLine(f.Remedy)), maxRemedy)
+	sentences, instructions := f.SplitRemedy()
+	if instructions = escapeMarkup(report.EscapeLines(instructions)); len(instructions) > maxInstructions { // a part of a block is invalid
+		instructions = "`mqhk status` shows the edit."
+	}
+	f.Remedy = truncate(escapeMarkup(oneLine(sentences)), maxRemedy)
+	f.Finding = f.WithInstructions(instructions)
+	f.Edit = finding.Edit{} // its texts are not escaped
 	f.Related = nil
 	return f
 }

@@ -35,7 +35,6 @@ type ReclaimStep struct {
 	//   - store: the policy allows the deletion once the segments can be archived
 	//   - unsaved: unneeded segments that were never saved are archived first
 	//   - media-recovery: media recovery then needs a restore first
-	//   - restart: a restart then needs a restore first
 	Cost              string `json:"cost"`
 	Explanation       string `json:"explanation"`         // Cost as a sentence
 	First             string `json:"first"`               // oldest segment
@@ -51,9 +50,14 @@ type ReclaimStep struct {
 	Store            string       `json:"store,omitempty"`         // the task's store, if segments must be archived
 	Prerequisites    []string     `json:"prerequisites,omitempty"` // those that are not met
 	Settings         []string     `json:"settings,omitempty"`      // the changes to the task that this step needs
-	OtherTasks       []TaskChange `json:"other_tasks,omitempty"`   // the recovery windows in mode plan that this step must shorten
-	Commands         []string     `json:"commands,omitempty"`      // to run on the target before the policy is applied
-	Readiness        Readiness    `json:"readiness"`               // which recoveries can start at once after this and all earlier steps
+	OtherTasks       []TaskChange `json:"other_tasks,omitempty"`   // the changes to other tasks that would still keep the segments
+	// Edit has the target blocks that make these changes, and says when to undo them. It is empty if no
+	// setting changes, or if a prerequisite is not met.
+	Edit string `json:"edit,omitempty"`
+	// NewPolicy is the policy that Edit adds, if the task is in a bundled policy.
+	NewPolicy string    `json:"new_policy,omitempty"`
+	Commands  []string  `json:"commands,omitempty"` // to run on the target before the policy is applied
+	Readiness Readiness `json:"readiness"`          // which recoveries can start at once after this and all earlier steps
 }
 
 // TaskChange is a change to the settings of a task.

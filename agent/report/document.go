@@ -1,6 +1,11 @@
 package report
 
-import "github.com/mqhk/mqhk/agent/report/chart"
+import (
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/core/finding"
+)
 
 // tone is the emphasis of a text. It selects a colour, and is the CSS class in HTML.
 type tone string
@@ -12,6 +17,7 @@ const (
 	toneError   tone = "bad"
 	toneDim     tone = "dim"
 	toneCommand tone = "command" // HTML only
+	toneCode    tone = "code"    // in a list: several lines, to be copied exactly
 )
 
 // cell is a piece of text: a table cell, a paragraph or a line of a list. The renderers
@@ -28,6 +34,18 @@ func styled(tone tone, text string) cell { return cell{Text: text, Tone: tone} }
 func row(texts ...string) (cells []cell) {
 	for _, text := range texts {
 		cells = append(cells, plain(text))
+	}
+	return cells
+}
+
+// instructionCells returns the instructions for an edit as lines of a list item.
+func instructionCells(instructions []finding.Paragraph) (cells []cell) {
+	for _, p := range instructions {
+		if p.IsCode {
+			cells = append(cells, styled(toneCode, p.Text))
+		} else {
+			cells = append(cells, plain(p.Text))
+		}
 	}
 	return cells
 }
@@ -91,6 +109,17 @@ func (d *document) addSubheading(text string) { d.add(block{Kind: subheadingBloc
 func (d *document) addParagraph(c cell)       { d.add(block{Kind: paragraphBlock, cell: c}) }
 func (d *document) addCode(lines ...string)   { d.add(block{Kind: codeBlock, Lines: lines}) }
 func (d *document) addBreak()                 { d.add(block{Kind: breakBlock}) }
+
+// addInstructions adds the instructions for an edit.
+func (d *document) addInstructions(instructions string) {
+	for _, p := range finding.Paragraphs(instructions) {
+		if p.IsCode {
+			d.addCode(strings.Split(indent+strings.ReplaceAll(p.Text, "\n", "\n"+indent), "\n")...)
+		} else {
+			d.addParagraph(plain(p.Text))
+		}
+	}
+}
 
 // addTable adds a table unless it has no rows.
 func (d *document) addTable(t table) {

@@ -21,7 +21,7 @@ func renderMarkdown(d document) string {
 			lines = markdownCode(b.Lines)
 		case listBlock:
 			for _, item := range b.Items {
-				lines = append(lines, "- "+joinMarkdown(item, "<br>\n  "))
+				lines = append(lines, markdownItem(item))
 			}
 		case tableBlock:
 			lines = markdownTable(b.Table)
@@ -31,6 +31,27 @@ func renderMarkdown(d document) string {
 		parts = append(parts, strings.Join(lines, "\n")+"\n")
 	}
 	return strings.Join(parts, "\n")
+}
+
+// markdownItem returns an item of a list.
+func markdownItem(cells []cell) string {
+	var text strings.Builder
+	for i, c := range cells {
+		switch {
+		case i == 0:
+			text.WriteString("- ")
+		case c.Tone == toneCode || cells[i-1].Tone == toneCode:
+			text.WriteString("\n")
+		default:
+			text.WriteString("<br>\n")
+		}
+		if c.Tone == toneCode {
+			text.WriteString(strings.Join(markdownCode([]string{c.Text}), "\n"))
+		} else {
+			text.WriteString(markdownCell(c))
+		}
+	}
+	return strings.ReplaceAll(text.String(), "\n", "\n  ")
 }
 
 // markdownCode returns a code block. Its fence is longer than any run of backquotes in it.

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"fmt"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/monitor"
@@ -85,10 +86,26 @@ func addNextCommands(d *document, o overview, options Options) {
 	case needsFirstRun:
 		suggest("record the first run, which never deletes", inv.selection("run", inv.Targets)...)
 	case !slices.ContainsFunc(rec.Targets, wouldApply):
-		suggest(`first set mode = "apply" in the policy`, append(inv.selection("run", inv.Targets), "--apply")...)
+		plan, ok := firstInModePlan(o.targets)
+		if !ok {
+			return
+		}
+		d.addParagraph(plain(fmt.Sprintf("Policy %s is in mode plan. This edit lets it make changes on %s, and on no other target.", plan.Policy, plan.Name)))
+		d.addInstructions(plan.ModeInstructions)
+		suggest("after that edit", append(inv.selection("run", []string{plan.Name}), "--apply")...)
 	default:
 		suggest("make these changes", append(inv.selection("run", inv.Targets), "--apply")...)
 	}
+}
+
+// firstInModePlan returns a task of the worst target that has work, but is in mode plan.
+func firstInModePlan(targets []target) (record.Target, bool) {
+	for _, t := range targets {
+		if i := slices.IndexFunc(t.plans, func(p record.Target) bool { return p.ModeInstructions != "" }); i >= 0 {
+			return t.plans[i], true
+		}
+	}
+	return record.Target{}, false
 }
 
 func isInModeApply(t record.Target) bool { return t.Mode == "apply" }

@@ -135,9 +135,10 @@ func (r result) stateCell() cell { return stateStyles[r.health.State].cell }
 
 // problem holds the findings that have the same severity, code, effect and remedy.
 type problem struct {
-	finding.Finding              // without what differs between the occurrences
-	Occurrences     []occurrence // worst first
-	remedies        []string     // they differ only in their commands
+	finding.Finding                     // without what differs between the occurrences
+	Occurrences     []occurrence        // worst first
+	Instructions    []finding.Paragraph // for the edit of the first remedy
+	remedies        []finding.Finding   // one for each remedy; they differ only in their commands and instructions
 
 	blocksOnlyMember bool // the other members of the group have deletes
 	namesUnit        bool // it is about a unit of work that media images could have rolled back
@@ -190,15 +191,20 @@ func groupProblems(targets ...target) (problems []problem) {
 	}
 	slices.SortStableFunc(all, func(a, b located) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	common := func(f located) finding.Finding {
-		remedy := finding.ReplaceCommands(f.Remedy, func(string) string { return "" }) // they name the target
+		sentences, _ := f.SplitRemedy()
+		remedy := finding.ReplaceCommands(sentences, func(string) string { return "" }) // they name the target
 		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: remedy}
 	}
 	for _, alike := range repeat.Group(all, common) {
 		p := problem{Finding: common(alike[0])}
 		p.blocksOnlyMember = p.BlocksDeletion && !slices.ContainsFunc(alike, func(f located) bool { return f.isBlocked || f.Object == "" })
 		p.namesUnit = slices.ContainsFunc(alike, func(f located) bool { return f.Object == finding.ActiveLog })
-		p.remedies = repeat.Distinct(alike, func(f located) string { return f.Remedy })
-		p.Remedy = p.remedies[0]
+		for _, same := range repeat.Group(alike, func(f located) string { return f.Remedy }) {
+			p.remedies = append(p.remedies, same[0].Finding)
+		}
+		sentences, instructions := p.remedies[0].SplitRemedy()
+		p.Remedy = sentences
+		p.Instructions = finding.Paragraphs(instructions)
 		if len(p.remedies) > 1 {
 			p.Remedy += " Do likewise for the others."
 		}

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
@@ -72,21 +71,18 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 	for _, missing := range step.Prerequisites {
 		d.addParagraph(styled(toneError, "Prerequisite not met: "+missing))
 	}
+	if len(step.Prerequisites) > 0 {
+		d.addParagraph(plain("Once that is corrected, look at the options again."))
+		return
+	}
+	d.addInstructions(step.Edit)
 	inv := o.invocation
-	if len(inv.Policies) != 1 { // one may be a file
+	switch {
+	case step.NewPolicy != "":
+		inv.Policies = []string{step.NewPolicy}
+	case len(inv.Policies) == 0 && len(step.OtherTasks) > 0: // each task may have to copy segments before another deletes them
+	case len(inv.Policies) != 1: // one may be a file
 		inv.Policies = []string{plan.Policy}
-	}
-	for _, other := range step.OtherTasks {
-		d.addParagraph(plain(fmt.Sprintf("First set %s in task %q of policy %s (%s).", strings.Join(other.Settings, ", "), other.Task, other.Policy, other.File)))
-	}
-	settings := strings.Join(step.Settings, ", ")
-	switch file := plan.Reclaim.PolicyFile; {
-	case settings != "" && file == "":
-		d.addParagraph(plain(fmt.Sprintf(`First write a policy in mode "apply" that extends %s (docs/guides/policies.md), with %s in task %q.`,
-			plan.Policy, settings, plan.Task)))
-		inv.Policies = nil
-	case settings != "":
-		d.addParagraph(plain(fmt.Sprintf("First set %s in task %q (%s).", settings, plan.Task, file)))
 	}
 
 	isTranscript := slices.Contains(o.Run.Transcripts, plan.Name)
@@ -100,9 +96,6 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 		return
 	}
 
-	if plan.IsInModePlan() {
-		d.addParagraph(plain(fmt.Sprintf(`Policy %s needs mode = "apply" (%s).`, plan.Policy, plan.Reclaim.PolicyFile)))
-	}
 	inv.Transcript = "" // a transcript cannot be applied
 	run := inv.selection("run", []string{plan.Name})
 	if plan.NeedsFirstRun {
@@ -129,7 +122,7 @@ func applyFreesNothing(rec record.Record) bool {
 			continue
 		}
 		hasAnswer = true
-		if steps := t.Reclaim.Steps; len(steps) > 0 && len(steps[0].Settings)+len(steps[0].OtherTasks)+len(steps[0].Commands) == 0 && steps[0].Cost != recovery.CostStore.String() {
+		if steps := t.Reclaim.Steps; len(steps) > 0 && steps[0].Edit == "" && len(steps[0].Prerequisites)+len(steps[0].Commands) == 0 && steps[0].Cost != recovery.CostStore.String() {
 			return false
 		}
 	}

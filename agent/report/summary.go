@@ -303,11 +303,14 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 			item = append(item, plain(blocksDeletionNote))
 		}
 		if inFull && len(p.remedies) > 1 {
-			for _, remedy := range p.remedies {
-				item = append(item, plain("Remedy: "+remedy))
+			for _, f := range p.remedies {
+				sentences, instructions := f.SplitRemedy()
+				item = append(item, plain("Remedy: "+sentences))
+				item = append(item, instructionCells(finding.Paragraphs(instructions))...)
 			}
 		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || i == 0 && p.Severity == finding.Warning) {
 			item = append(item, plain("Remedy: "+p.Remedy))
+			item = append(item, instructionCells(p.Instructions)...)
 		}
 		items = append(items, item)
 	}

@@ -85,6 +85,12 @@ func (p *textPrinter) printList(items [][]cell) {
 	for _, item := range items {
 		lead := "* "
 		for _, c := range item {
+			if c.Tone == toneCode {
+				for line := range strings.SplitSeq(c.Text, "\n") {
+					p.printLine(lead + indent + escapeControl(line))
+				}
+				continue
+			}
 			p.printWrapped(lead, c)
 			lead = "  "
 		}

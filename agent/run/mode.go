@@ -11,7 +11,7 @@ import (
 // ErrNothingToApply means that an apply was recorded as a dry run, because all its tasks are
 // in mode plan.
 var ErrNothingToApply = errors.New(`nothing was applied, because every selected task is in mode plan; ` +
-	`set mode = "apply" in the policy, or omit --apply for a dry run`)
+	`omit --apply for a dry run, or see docs/guides/going-live.md`)
 
 // MayApply reports whether an apply performs the plan of a task. A bundled policy cannot be
 // edited, so to name it is consent; the caller must not select it by default.
@@ -42,9 +42,17 @@ func (r *runner) checkModes(jobs []job) error {
 // tasks are in mode plan, so that a report shows one line for them.
 func (j job) modePlanFinding() finding.Finding {
 	subject := "policy " + j.policy.Name
-	if slices.ContainsFunc(j.policy.Tasks, func(t policies.Task) bool { return MayApply(j.policy, t) }) {
+	edit := j.modeEdit()
+	if !edit.AllTasks {
 		subject = "task " + j.name()
 	}
-	return finding.ForTarget(j.target.Name, finding.ModePlan,
-		`%s is in mode plan, so it made only a dry run; to let it make changes, set mode = "apply" in %s`, subject, j.policy.At.File)
+	return finding.ForTarget(j.target.Name, finding.ModePlan, "%s is in mode plan, so it made only a dry run", subject).WithEdit(edit)
+}
+
+// modeEdit lets the job make changes on its target. If its whole policy is in mode plan there, the
+// edit is for all tasks.
+func (j job) modeEdit() finding.Edit {
+	edit := finding.Set("mode", string(policies.Apply))
+	edit.AllTasks = !slices.ContainsFunc(j.policy.Tasks, func(t policies.Task) bool { return t.Matches(j.target) && MayApply(j.policy, t) })
+	return edit
 }

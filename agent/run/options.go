@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -39,6 +40,8 @@ type Config struct {
 	// Windows returns the tasks in mode plan whose recovery windows bind the other tasks on a
 	// target. It may be nil.
 	Windows func(mq.Target) []WindowTask
+	// Editor writes the instructions for the edits that the run advises.
+	Editor editor.Editor
 	// Prunes returns the value of record.Target.Prunes for a task. It may be nil.
 	Prunes func(policies.Policy, policies.Task, mq.Target) bool
 	// CheckConfig returns an error if these values may no longer match the configuration

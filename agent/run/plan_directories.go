@@ -90,6 +90,12 @@ func (files *fileScope) add(ctx context.Context, j job, cache *querycache.Cache,
 	warn := func(remedy, format string, args ...any) {
 		files.findings = append(files.findings, finding.ForTarget(j.target.Name, finding.NotChecked, format, args...).About(dir.Path).WithRemedy("%s", remedy))
 	}
+	// offer adds an edit of the task's directories to the last warning.
+	offer := func(directories []string) {
+		last := &files.findings[len(files.findings)-1]
+		*last = last.WithEdit(finding.Set("directories", directories))
+	}
+	others := slices.DeleteFunc(slices.Clone(j.task.Directories), func(listed string) bool { return mq.IsSamePath(listed, dir.Path) })
 	isListed := dir.Kind == sdk.ListedDirectory
 	id, err := observe.ReadDirectoryID(ctx, cache.View(), j.target, dir.Path)
 	if mq.IsSamePath(dir.Path, id.Path) {
@@ -106,20 +112,22 @@ func (files *fileScope) add(ctx context.Context, j job, cache *querycache.Cache,
 		return
 	case id.Path == "":
 		if isListed {
-			warn(`Mount or create it, or correct "directories" in the task.`, "directory %s does not exist", dir.Path)
+			warn("Mount or create it. If this target has no such directory, make the edit below.", "directory %s does not exist", dir.Path)
+			offer(others)
 		}
 		return
 	case id.Path != dir.Path:
 		if !slices.ContainsFunc(j.task.Directories, func(listed string) bool { return mq.IsSamePath(listed, id.Path) }) {
-			warn(fmt.Sprintf("If that is intended, list the real path in task %s: directories = [%q]", j.name(), id.Path),
+			warn("If that link is intended, and mqhk may delete old files there, list the real path with the edit below.",
 				"directory %s was skipped, because a symbolic link leads to %s", dir.Path, id.Path)
+			offer(append(others, id.Path))
 		}
 		return
 	case isListed:
 		if err := checkListedDirectory(ctx, cache, j.target, dir.Path); err != nil {
 			files.refused = append(files.refused, finding.ForTarget(j.target.Name, finding.ActionRefused, "task %s lists the directory %s, but %v",
 				j.name(), dir.Path, err).
-				About(dir.Path).WithRemedy(`Remove it from "directories".`))
+				About(dir.Path).WithRemedy("Take it out of the list with the edit below.").WithEdit(finding.Set("directories", others)))
 			return
 		}
 	}

@@ -148,7 +148,7 @@ func (r *runner) honourOtherTasks(ctx context.Context, j job, plan *sdk.Plan, ca
 		}
 		if kept := restrictFileDeletes(plan, deletedPaths(other)); kept > 0 {
 			plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.DeletionSkipped, "task %s/%s of %s keeps %s of this host",
-				t.Policy, t.Name, t.Target, humanize.Count(kept, "more file")).WithRemedy("To delete them, give both tasks the same settings."))
+				t.Policy, t.Name, t.Target, humanize.Count(kept, "more file")).WithRemedy("No action needed. A file is deleted only when no task of the host keeps it."))
 		}
 	}
 	return nil
@@ -189,11 +189,11 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, p
 		reason = finding.New(finding.NotChecked, "the target's clock, %s, is far ahead of this machine's or of the previous run", clock.Format(time.RFC3339)).
 			WithRemedy("Correct the clock before the next run, or add a hold. If it is right, the next run continues.")
 	case j.namedStore() != "" && !hasStore:
-		reason = finding.New(finding.StoreUnusable, "store %s is not configured", j.namedStore()).About(j.namedStore())
+		reason = finding.New(finding.StoreUnusable, "store %s is not configured", j.namedStore()).About(j.namedStore()).WithEdit(finding.AnyStore)
 	case store.Kind == storecheck.ExternalKind:
 		plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.CheckSkipped,
 			"store %s is external, so files are deleted without a copy by mqhk", j.namedStore()).
-			WithRemedy("Include these directories in your backups, or give the task another store."))
+			WithRemedy("Include these directories in your backups, or give the task a store with the edit below.").WithEdit(finding.AnyStore))
 		return nil
 	default:
 		return nil

@@ -31,10 +31,8 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 // because another agent had locked its tasks.
 func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, results []result) {
 	rec.Targets = make([]record.Target, len(results))
+	r.completeRemedies(ctx, results)
 	for i, res := range results {
-		for n, f := range res.record.Findings { // some were added after planning
-			res.record.Findings[n] = f.CompleteRemedy(res.job.target)
-		}
 		res.record.UnknownStores = r.unknownStores(ctx, res.record.Name)
 		rec.Targets[i] = res.record
 	}

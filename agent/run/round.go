@@ -5,6 +5,7 @@ import (
 	"context"
 	"slices"
 
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/advice"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
@@ -12,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -44,7 +46,7 @@ func (r *runner) newRound(ctx context.Context, j job, p proposal, checked guard.
 
 	managesLog := round.HasSegments() || j.task.Allow.Has(policies.Capability{Kind: policies.AllowDelete})
 	if r.BytesToFree > 0 && managesLog && !j.guarded().IsOnlyForFiles() {
-		reclaim, notMet := advice.FreeSpace(ctx, r.adviceRequest(j, p, checked, round.Findings))
+		reclaim, notMet := advice.FreeSpace(ctx, r.adviceRequest(ctx, j, p, checked, round.Findings))
 		round.Reclaim = reclaim
 		round.Findings = append(round.Findings, notMet...)
 	}
@@ -86,27 +88,32 @@ func (r *runner) optInFindings(j job, checked guard.Result) []finding.Finding {
 		return nil
 	}
 	count := j.target.Platform.CountSegments(sdk.CountSingles(checked.Withheld))
-	format := "an apply skips the statements for %s unless task %s has this line: %s"
+	format := "an apply skips the statements for %s, because task %s does not allow %s; see docs/platforms/zos.md#delete-archive-logs"
 	if r.isApply() {
-		format = "the statements for %s were not run; to run them, add this line to task %s: %s"
+		format = "the statements for %s were not run, because task %s does not allow %s; see docs/platforms/zos.md#delete-archive-logs"
 	}
-	return []finding.Finding{finding.ForTarget(j.target.Name, finding.OptInRequired, format, count, j.name(), j.guarded().AllowLine(checked.Missing))}
+	missing := checked.Missing.Strings()
+	f := finding.ForTarget(j.target.Name, finding.OptInRequired, format, count, j.name(), humanize.List(missing))
+	return []finding.Finding{f.WithEdit(finding.Set("allow", missing))}
 }
 
 // adviceRequest returns the question of "mqhk plan --need" about a plan and its findings.
-func (r *runner) adviceRequest(j job, p proposal, checked guard.Result, findings []finding.Finding) advice.Request {
+func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked guard.Result, findings []finding.Finding) advice.Request {
 	request := advice.Request{
-		Env:            r.Env,
-		Bytes:          r.BytesToFree,
-		Task:           j.guarded(),
-		Rule:           j.ruleWithWindows(),
-		ShortenWindows: j.shortenedWindows,
-		Plan:           checked.Plan,
-		Snapshot:       p.Snapshot,
-		Findings:       slices.DeleteFunc(slices.Clone(findings), j.isAboutBindingWindow), // the steps shorten that window
-		IsBlocked:      checked.IsBlocked(),
-		CanArchive:     p.canArchive && !finding.Has(slices.Concat(checked.Plan.Findings, p.storeRoomFindings), finding.StoreUnusable),
-		IsTranscript:   slices.Contains(r.Transcripts, j.target.Name),
+		Env:          r.Env,
+		Bytes:        r.BytesToFree,
+		Task:         j.guarded(),
+		Rule:         j.ruleOfAllTasks(),
+		IsInModePlan: !j.mayApply(),
+		Plan:         checked.Plan,
+		Snapshot:     p.Snapshot,
+		Findings:     findings,
+		IsBlocked:    checked.IsBlocked(),
+		CanArchive:   p.canArchive && !finding.Has(slices.Concat(checked.Plan.Findings, p.storeRoomFindings), finding.StoreUnusable),
+		IsTranscript: slices.Contains(r.Transcripts, j.target.Name),
+	}
+	request.Edit = func(edits []finding.Edit) (editor.Plan, error) {
+		return r.Editor.Plan(editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: edits, OnlyRelax: true})
 	}
 	if !j.policy.Bundled {
 		request.PolicyFile = j.policy.At.File
@@ -121,7 +128,7 @@ func referToOptions(results []result, log disk.Disk) {
 		for i, f := range t.Findings {
 			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Subject() == log.Subject()
 			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
-				t.Findings[i].Remedy = "Enlarge the disk, or use the options in this report. See docs/disk-full.md."
+				t.Findings[i] = f.WithRemedy("Enlarge the disk, or use the options in this report. See docs/disk-full.md.")
 			}
 		}
 	}

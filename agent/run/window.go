@@ -4,7 +4,6 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -36,18 +35,6 @@ func (w WindowTask) Length() time.Duration {
 // Is reports whether both are the same task. A file may repeat the name of a configured policy.
 func (w WindowTask) Is(other WindowTask) bool {
 	return w.Policy.Name == other.Policy.Name && w.Task.Name == other.Task.Name && w.Length() == other.Length()
-}
-
-// settingsAbove returns the names of the settings that make the window longer than length.
-func (w WindowTask) settingsAbove(length time.Duration) []string {
-	var names []string
-	if w.Task.RecoveryWindow > length {
-		names = append(names, "recovery_window")
-	}
-	if w.Task.MinAge > length {
-		names = append(names, "min_age")
-	}
-	return names
 }
 
 // LongestWindow returns the task with the longest recovery window, or the zero value.
@@ -131,6 +118,20 @@ func (j job) ruleWithWindows() recovery.RetentionRule {
 	return task.RetentionRule()
 }
 
+// ruleOfAllTasks returns the rule that keeps what the job keeps, and what the tasks that bind it keep.
+func (j job) ruleOfAllTasks() recovery.RetentionRule {
+	task := j.task
+	task.RecoveryWindow = max(task.RecoveryWindow, j.keptWindow()) // a task needs a window to have a store for it
+	rule := j.ruleWithWindows()
+	rule.HasStore = task.RetentionRule().HasStore
+	for _, c := range j.constraints[1:] {
+		if !c.IsWindowOnly {
+			rule = rule.TightenedTo(c.Rule)
+		}
+	}
+	return rule
+}
+
 // isAboutBindingWindow reports whether a finding says that a window in mode plan keeps segments.
 func (j job) isAboutBindingWindow(f finding.Finding) bool {
 	return f.Code == finding.OtherPolicyKeeps &&
@@ -138,23 +139,18 @@ func (j job) isAboutBindingWindow(f finding.Finding) bool {
 }
 
 // withWindowRemedy returns the findings about deferred segments. If a window in mode plan keeps
-// them, it adds where to shorten that window, and what that would free.
+// them, it adds how much they take, and how to see the options.
 func (j job) withWindowRemedy(deferred []finding.Finding, round account.Round) []finding.Finding {
 	i := slices.IndexFunc(deferred, j.isAboutBindingWindow)
-	if i < 0 {
+	bytes := round.BytesWithReason(string(finding.OtherPolicyKeeps))
+	if i < 0 || bytes == 0 || j.traits().Migrates {
 		return deferred
 	}
-	bytes := round.BytesWithReason(string(finding.OtherPolicyKeeps))
-	gain := "them"
-	if bytes > 0 {
-		gain = "up to " + humanize.Bytes(bytes)
-	}
-	w := LongestWindow(j.windows)
-	f := deferred[i]
-	f.Message += fmt.Sprintf("; to free %s, shorten %s in that policy (%s)",
-		gain, strings.Join(w.settingsAbove(j.window()), " and "), w.Policy.At.File)
+	const mebibyte = 1 << 20
 	deferred = slices.Clone(deferred)
-	deferred[i] = f.WithRemedy("No action needed, unless the disk is full. A shorter recovery window gives up the older backups; see docs/disk-full.md#shorten-the-recovery-window.")
+	deferred[i].Message += fmt.Sprintf("; they take up to %s", humanize.Bytes(bytes))
+	deferred[i] = deferred[i].WithRemedy("No action needed, unless the disk is full. "+
+		"`mqhk plan --target {target} --need %dMiB` then shows what you would have to give up.", (bytes+mebibyte-1)/mebibyte)
 	return deferred
 }
 
@@ -230,19 +226,4 @@ func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
 	}
 	w := recovery.WindowOf(snap.Inventories, j.task.RetentionRule())
 	return &record.Window{Seconds: int64(j.window().Seconds()), UsableSince: format(w.UsableSince), HoldsFrom: format(w.HoldsFrom)}
-}
-
-// shortenedWindows returns the changes that leave no window longer than length.
-func (j job) shortenedWindows(length time.Duration) []record.TaskChange {
-	var changes []record.TaskChange
-	for _, w := range j.windows {
-		change := record.TaskChange{Policy: w.Policy.Name, Task: w.Task.Name, File: w.Policy.At.File}
-		for _, name := range w.settingsAbove(length) {
-			change.Settings = append(change.Settings, fmt.Sprintf("%s = %q", name, humanize.Duration(length)))
-		}
-		if len(change.Settings) > 0 {
-			changes = append(changes, change)
-		}
-	}
-	return changes
 }

@@ -10,6 +10,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
@@ -274,6 +275,11 @@ func (s *Session) Objection(policy string, task policies.Task, prune *policies.S
 		}
 	}
 	return ""
+}
+
+func (s *Session) editor() editor.Editor {
+	external := slices.DeleteFunc(slices.Clone(s.wholeSession().Policies), func(p policies.Policy) bool { return !p.External })
+	return editor.Editor{Config: s.Config, External: external, HasOtherHosts: s.Config.Ledger.IsShared() || len(s.targets.onOtherHosts) > 0}
 }
 
 // knownPolicies returns the policies of the configuration, and those in the files that

@@ -28,6 +28,7 @@ import (
 func (s *Session) FleetConfig() fleet.Config {
 	config := fleet.Config{
 		Policies:           s.Policies,
+		Editor:             s.editor(),
 		Selected:           len(s.selection.Policies) > 0,
 		Targets:            s.targets.list,
 		OtherHostTargets:   s.OtherHostTargets(),

@@ -110,6 +110,11 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	if err == nil && flags&withPolicies != 0 {
 		sess.Policies, err = SelectPolicies(sess.Config, selection.Policies)
 	}
+	for _, policy := range sess.Policies {
+		for _, warning := range policy.Warnings {
+			s.Log.Warn("configuration", "warning", warning.String())
+		}
+	}
 	if selection.Transcript != "" {
 		sess.useTranscriptsForFiles(true)
 	}
@@ -287,6 +292,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Sandbox:        s.registryFor(s.Config).SandboxStatus,
 			Constraints:    s.retentionConstraints,
 			Windows:        s.bindingWindows,
+			Editor:         s.editor(),
 			Prunes:         s.announcesPrune,
 			Builtins:       s.Builtins.Names(),
 			HostOf:         s.hostOf,

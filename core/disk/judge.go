@@ -150,9 +150,9 @@ func (d Disk) remedy() string {
 	case Data:
 		return "Enlarge the disk, drain deep queues (CURFSIZE in DISPLAY QSTATUS), or remove old FDC and trace files. Deleting log does not help. See docs/guides/diagnostics.md#queues."
 	case Errors:
-		return "Enlarge the disk, or move dumps and traces away. To delete newer FDC files, lower fdc_age." + page
+		return "Enlarge the disk, or move dumps and traces away." + page
 	case Trace:
-		return "Enlarge the disk, or end the trace and move its files away. To delete newer trace files, lower trace_age." + page
+		return "Enlarge the disk, or end the trace and move its files away." + page
 	case State:
 		return "Enlarge the disk or remove other files, but do not remove any file in the state directory." + page
 	}

@@ -52,7 +52,7 @@ var structureCatalog = []Entry{
 		Meaning: "The last backup of a CF structure is older than twice the backup interval. " +
 			"When that backup is more than a day old, the finding is critical; MQ itself then issues CSQE041E.\n\n" +
 			"The finding is also reported if the last noted backup of a member's page sets is older than twice the interval between page set backups.",
-		Remedy: "Check that the cfbackup task is in mode apply, that its scheduled runs take place, and that their backups succeed. " +
+		Remedy: "Check that the scheduled applies of the cfbackup task take place, and that their backups succeed. " +
 			"If your own job takes the backups, check that job and the task's interval."},
 	{Code: BackupFailed, Severity: Warning,
 		Traits:  IsFact,
@@ -79,7 +79,7 @@ var structureCatalog = []Entry{
 		Meaning: "mqhk has no member on which it can back up the CF structures. " +
 			"Either no backup member is configured, or no configured member is able to take a backup. " +
 			"mqhk does not report this finding while your own jobs back up the structures on time.",
-		Remedy: "Set backup_queue_manager or fallback_queue_managers, or make the configured member available."},
+		Remedy: "Make the backup member available, or name another as backup_queue_manager in the sharing_group block of this group."},
 	{Code: FallbackMemberUsed, Severity: Warning,
 		Meaning: "The backup member cannot take the structure backups, so a fallback member takes them. " +
 			"The backups now use the same log as the applications on the fallback member.",

@@ -68,7 +68,8 @@ type Finding struct {
 	Object         string      `json:"object,omitempty"`          // what it is about, such as a structure or a store; empty for the whole target
 	Measurement    Measurement `json:"measurement,omitzero"`      // the value that caused it, if any
 	Message        string      `json:"message"`                   // what was observed
-	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do
+	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do; with an edit, further lines have the target block
+	Edit           Edit        `json:"edit,omitzero"`             // the setting that the remedy advises to change, if any
 }
 
 // Subject identifies a problem on a target, whoever reports it.
@@ -212,7 +213,7 @@ func New(code Code, format string, args ...any) Finding {
 	}
 	return Finding{
 		Code: code, Severity: entry.Severity, BlocksDeletion: entry.BlocksDeletion,
-		Message: fmt.Sprintf(format, args...), Remedy: entry.Remedy,
+		Message: fmt.Sprintf(format, args...), Remedy: entry.Remedy, Edit: entry.Edit,
 	}
 }
 
@@ -275,8 +276,9 @@ func (f Finding) Blocking() Finding {
 }
 
 // WithRemedy returns f with a remedy for this case instead of the catalog's. See
-// [Finding.CompleteRemedy] for how to write a command.
+// [Finding.CompleteRemedy] for how to write a command. An edit belongs to the old remedy, and is removed.
 func (f Finding) WithRemedy(format string, args ...any) Finding {
+	f.Edit = Edit{}
 	f.Remedy = fmt.Sprintf(format, args...)
 	return f
 }

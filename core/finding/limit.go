@@ -26,6 +26,11 @@ func Limit(findings []Finding) []Finding {
 		f.Object = mq.Shorten(f.Object)
 		f.Message = mq.Shorten(f.Message)
 		f.Remedy = mq.Shorten(f.Remedy)
+		f.Edit.Setting = mq.Shorten(f.Edit.Setting)
+		f.Edit.Until = mq.Shorten(f.Edit.Until)
+		if len(f.Edit.Value) > mq.MaxMessage { // a part of it would be another value
+			f.Edit = Edit{}
+		}
 		if counts[kind] == MaxPerCode {
 			f.Message += fmt.Sprintf(" (only the first %d such findings are listed)", MaxPerCode)
 		}

@@ -21,12 +21,18 @@ import (
 //
 // The catalog's advice for the platform is added, unless [Finding.WithRemedy] was used.
 func (f Finding) CompleteRemedy(target mq.Target) Finding {
+	if _, instructions := f.SplitRemedy(); instructions != "" { // the agent adds them last
+		return f
+	}
 	entry, isKnown := Lookup(f.Code)
 	if !isKnown { // a third-party plugin documents its own codes
 		return f
 	}
 	if f.Remedy == entry.Remedy {
 		f.Remedy = strings.TrimSpace(f.Remedy + " " + entry.advice(target.Platform))
+		if target.RecoveryWindow == 0 {
+			f = f.AddToRemedy(entry.WithoutWindow)
+		}
 	}
 	f.Remedy = ExpandRemedy(f.Remedy, target, f.Object)
 	if f.Severity == Info || strings.Contains(f.Remedy, "docs/") {

@@ -168,7 +168,7 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 	}
 	var window time.Duration
 	for _, rule := range rules {
-		if why, _ := inv.windowObstacle(rule); why == "" {
+		if why, _, _ := inv.windowObstacle(rule); why == "" {
 			window = max(window, rule.Window())
 		}
 	}

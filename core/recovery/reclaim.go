@@ -23,10 +23,9 @@ const (
 	CostStore                     // the rule allows the deletion after archiving, which must be made possible
 	CostUnsaved                   // unneeded segments that were never saved are archived first
 	CostMediaRecovery             // FastStartup: media recovery first needs segments restored from a store
-	CostRestart                   // Aggressive: a restart first needs segments restored from a store
 )
 
-var costNames = [...]string{"nothing", "images", "limits", "min-age", "recovery-window", "keep-newest", "margin", "store", "unsaved", "media-recovery", "restart"}
+var costNames = [...]string{"nothing", "images", "limits", "min-age", "recovery-window", "keep-newest", "margin", "store", "unsaved", "media-recovery"}
 
 // String returns the name used in reports.
 func (c Cost) String() string {
@@ -50,7 +49,7 @@ type Step struct {
 
 // Retained is a group of segments that no step frees, all for the same reason.
 type Retained struct {
-	Verdict     Verdict // verdict of the first segment, under the weakest rule that the platform supports
+	Verdict     Verdict // verdict of the first segment, under the rule of the last step
 	Needed      bool    // a recovery reads these segments; always false if an operator's hold keeps them
 	First, Last SegmentID
 	Segments    int // number of segments
@@ -84,8 +83,8 @@ type ReclaimOptions struct {
 // possible. Media images weaken nothing, so they follow what the rule already allows.
 // Each further step is the result of [Decide] with one more setting relaxed: first the
 // limits per run, then the windows, KeepNewest and Margin, then the handling of unsaved
-// segments, and finally the strategy, down to the weakest that the platform supports. No
-// step includes a segment that the weakest strategy keeps.
+// segments, and finally the strategy, down to FastStartup. No step gives up the log that
+// the rule keeps on the system for a restart: the queue manager could not start on a full disk.
 //
 // A critical finding under the original rule blocks all steps, even if the disk is
 // filling up. Exceeding MaxPercent does not block them, because MaxPercent is one of the
@@ -117,6 +116,47 @@ func PlanReclaim(inventories []Inventory, rule RetentionRule, goal int64, option
 	return planner.plan
 }
 
+// TightenedTo returns r with each setting of other that keeps more log on the system.
+func (r RetentionRule) TightenedTo(other RetentionRule) RetentionRule {
+	if other.Window() > 0 && !other.HasStore {
+		r.HasStore = false
+	}
+	r.Strategy = min(r.Strategy, other.Strategy)
+	r.Unsaved = min(r.Unsaved, other.Unsaved)
+	r.Margin = max(r.Margin, other.Margin)
+	r.KeepNewest = max(r.KeepNewest, other.KeepNewest)
+	r.MinAge = max(r.MinAge, other.MinAge)
+	r.RecoveryWindow = max(r.RecoveryWindow, other.RecoveryWindow)
+	r.MaxDeletes = lowerLimit(r.MaxDeletes, other.MaxDeletes)
+	r.MaxPercent = lowerLimit(r.MaxPercent, other.MaxPercent)
+	return r
+}
+
+// lowerLimit returns the lower of two limits. 0 is no limit.
+func lowerLimit(a, b int) int {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}
+
+// RelaxedTo returns r with each setting that a [Step] with the rule relaxed has changed.
+func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
+	r.Strategy = max(r.Strategy, relaxed.Strategy)
+	r.Unsaved = max(r.Unsaved, relaxed.Unsaved)
+	r.Margin = min(r.Margin, relaxed.Margin)
+	r.KeepNewest = min(r.KeepNewest, relaxed.KeepNewest)
+	r.MinAge = min(r.MinAge, relaxed.MinAge)
+	r.RecoveryWindow = min(r.RecoveryWindow, relaxed.RecoveryWindow)
+	if relaxed.MaxDeletes == 0 {
+		r.MaxDeletes = 0
+	}
+	if relaxed.MaxPercent == 0 {
+		r.MaxPercent = 0
+	}
+	return r
+}
+
 // reclaimPlanner holds the working state of [PlanReclaim].
 type reclaimPlanner struct {
 	options      ReclaimOptions
@@ -134,8 +174,7 @@ type relaxedRule struct {
 	rule RetentionRule
 }
 
-// relaxations returns successively weaker rules, from rule to the weakest that the
-// platform supports.
+// relaxations returns rule, followed by successively weaker rules.
 func relaxations(inventories []Inventory, rule RetentionRule, options ReclaimOptions) []relaxedRule {
 	weakest := weakestStrategy(inventories, rule)
 	rules := []relaxedRule{{CostNothing, rule}}
@@ -161,7 +200,6 @@ func relaxations(inventories []Inventory, rule RetentionRule, options ReclaimOpt
 	relax(CostStore, options.CannotArchive, func(*RetentionRule) {})
 	relax(CostUnsaved, rule.Unsaved == DeferUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
 	relax(CostMediaRecovery, rule.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
-	relax(CostRestart, rule.Strategy < Aggressive && Aggressive <= weakest, func(p *RetentionRule) { p.Strategy = Aggressive })
 	return rules
 }
 

@@ -46,7 +46,7 @@ func (d *decider) window() Window {
 	if d.IsStandby() || d.Backups.IsDormant && !hasRunSince {
 		return Window{}
 	}
-	if why, _ := d.windowObstacle(d.rule); why != "" || d.MayHideSegments() {
+	if why, _, _ := d.windowObstacle(d.rule); why != "" || d.MayHideSegments() {
 		return w
 	}
 	start, _ := d.Backups.windowStart(w.Length)
@@ -156,22 +156,23 @@ func (inv Inventory) UsableWith(restored []SegmentID) time.Time {
 	return time.Time{}
 }
 
-// windowObstacle says why no window can hold on this log, and what would change that. Both are
+// windowObstacle says why no window can hold on this log, and what would change that. why is
 // empty if one can.
-func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string) {
+func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string, edit finding.Edit) {
+	noWindow := finding.Set("recovery_window", time.Duration(0))
 	switch {
 	case inv.IsCircular():
 		return "the log is circular, so no backup can be rolled forward",
-			"Convert the log to a linear log (migmqlog), or give this queue manager a policy without a recovery window."
+			"Convert the log to a linear log (migmqlog), or take the recovery window from this target with the edit below.", noWindow
 	case inv.Remover == ByManager:
 		return "the queue manager removes extents itself (LogManagement=Automatic, or a replicated log)",
-			"Set LogManagement=Manual in qm.ini, or LogManagement=Archive and give the task a store; then restart the queue manager. " +
-				"Native HA has no such setting, so give it a policy without a recovery window."
+			"Set LogManagement=Manual in qm.ini, and restart the queue manager. Native HA has no such setting. " +
+				"There, the edit below ends this warning, and no backup of this target can be relied on to roll forward.", noWindow
 	case inv.Remover == ByManagerOnceArchived && !rule.HasStore:
 		return "the queue manager removes extents once they are archived (LogManagement=Archive), and the task has no store to which it can copy them",
-			"Give the task a store that is not external, and let it archive. Or set LogManagement=Manual in qm.ini and restart the queue manager."
+			"Set LogManagement=Manual in qm.ini and restart the queue manager. Or give the task a store with the edit below.", finding.AnyStore
 	}
-	return "", ""
+	return "", "", finding.Edit{}
 }
 
 // checkWindow reports a window that cannot hold, or has lost log. Neither blocks deletion: to
@@ -181,9 +182,9 @@ func (d *decider) checkWindow() {
 	if window <= 0 || d.MayHideSegments() && !d.IsCircular() {
 		return
 	}
-	if why, remedy := d.windowObstacle(d.rule); why != "" {
+	if why, remedy, edit := d.windowObstacle(d.rule); why != "" {
 		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered: %s", humanize.Duration(window), why).
-			About(finding.RecoveryWindow).WithRemedy("%s", remedy)
+			About(finding.RecoveryWindow).WithRemedy("%s", remedy).WithEdit(edit)
 		if d.rule.RecoveryWindow == 0 { // min_age may be meant only as a delay
 			f.Severity = finding.Info
 		}

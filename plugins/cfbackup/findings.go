@@ -103,6 +103,9 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 		if plan.remedy != "" {
 			f.Remedy = plan.remedy
 		}
+		if strings.HasSuffix(plan.remedy, exceedRemedy) {
+			f.Edit = finding.Set("config.exceed_active_logs", true).Temporary("After the next backup")
+		}
 		found = append(found, f)
 	case backUp:
 		found = append(found, pl.sizeFindings(plan, plan.member.free)...)

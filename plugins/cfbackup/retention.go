@@ -92,9 +92,6 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 	if entries <= bsds.MaxArchives {
 		remedies = append(remedies, fmt.Sprintf("SET LOG MAXARCH(%.0f) or more", entries))
 	}
-	if hours := math.Ceil(interval.Hours() * excess); hours < day.Hours() {
-		remedies = append(remedies, fmt.Sprintf(`interval = "%.0fh" with a matching schedule`, hours))
-	}
 	remedies = append(remedies, "active logs of "+humanize.BytesUp(int64(float64(logSize)*excess)))
 	return pl.newFinding(finding.SegmentAtRisk, m.Name,
 		"backups of %s every %s write %.0f archive logs in %s, for which its page set backups need the log, but the BSDS lists only MAXARCH(%d)",

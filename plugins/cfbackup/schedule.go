@@ -178,6 +178,10 @@ func (pl *planner) block(plan *structurePlan, reason, remedy string) {
 	}
 }
 
+// exceedRemedy ends the remedy for a backup that does not fit in the active logs.
+const exceedRemedy = "As a last resort, the edit below lets the backup run anyway. If the active logs then fill, " +
+	"the member stalls, and all its applications wait until the logs are offloaded (CSQJ111A)."
+
 // whyCannotTake returns why a member that is able to take backups cannot take this one, or "".
 func (pl *planner) whyCannotTake(m candidate, plan structurePlan) (reason, remedy string) {
 	if hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name) {
@@ -191,12 +195,12 @@ func (pl *planner) whyCannotTake(m candidate, plan structurePlan) (reason, remed
 	}
 	if plan.size.Value > m.free {
 		reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", humanize.BytesUp(plan.size.Value), humanize.Bytes(m.free), m.name)
-		return reason, "Drain its queues, add active logs (DEFINE LOG), or set exceed_active_logs."
+		return reason, "Drain its queues, or add active logs (DEFINE LOG). " + exceedRemedy
 	}
 	if needed := pl.neededSpace(m, plan); needed > m.free {
 		reason = fmt.Sprintf("its backup could reach %s, but %s has %s of free active log space, and applications may have to wait if that fills",
 			humanize.BytesUp(needed), m.name, humanize.Bytes(m.free))
-		return reason, "Drain its queues, add active logs (DEFINE LOG), take the backups on a member without applications, or set exceed_active_logs."
+		return reason, "Drain its queues, add active logs (DEFINE LOG), or take the backups on a member without applications. " + exceedRemedy
 	}
 	return "", ""
 }

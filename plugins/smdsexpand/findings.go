@@ -141,7 +141,7 @@ func (d *dataSet) growthRemedy() string {
 
 func (d *dataSet) reallocateRemedy() string {
 	return fmt.Sprintf("Copy it to a larger data set: issue RESET SMDS(%s) CFSTRUCT(%s) ACCESS(DISABLED), allocate, REPRO and rename, "+
-		"then enable access. If it can grow further than the catalog shows, set extent_constraint_removal_classes or dynamic_volume_count.", d.Owner, d.Structure)
+		"then enable access. If it can grow further than the catalog shows, see docs/platforms/zos.md#monitor-shared-message-data-sets.", d.Owner, d.Structure)
 }
 
 func (d *dataSet) checkBuffers() {
@@ -151,8 +151,8 @@ func (d *dataSet) checkBuffers() {
 		case d.isShortOfStorage:
 			remedy = "Add no buffers yet: " + d.Owner + " has recently been short of storage (CSQY224I, CSQY225E). Ask your z/OS system programmer to check its MEMLIMIT."
 		case buffers == d.buffers.Value:
-			remedy = "More buffers would exceed MQ's limit, or max_buffer_storage, which all structures of " + d.Owner + " share. " +
-				"Ask your z/OS system programmer before you raise the setting."
+			remedy = "More buffers would exceed MQ's limit, or the storage that the task allows for all structures of " + d.Owner + ". " +
+				"Ask your z/OS system programmer."
 		}
 		f := d.newFinding(finding.BuffersMisconfigured, "%s", d.describeWaits()).
 			WithMeasurement(float64(-d.Buffers.LowestFree.Value), finding.Count).WithRemedy("%s", remedy)
@@ -163,7 +163,9 @@ func (d *dataSet) checkBuffers() {
 		d.add(f)
 	} else if storage := d.bytes(d.buffers).Value; storage > d.maxBufferStorage {
 		d.add(d.newFinding(finding.BuffersMisconfigured, "DSBUFS(%d) uses %s, more than max_buffer_storage", d.buffers.Value, humanize.Bytes(storage)).
-			WithMeasurement(float64(storage), finding.Bytes).WithRemedy("Lower DSBUFS, or check that real storage backs the buffers and raise max_buffer_storage."))
+			WithMeasurement(float64(storage), finding.Bytes).
+			WithRemedy("Lower DSBUFS. Or check that real storage backs the buffers, and then raise the limit with the edit below.").
+			WithEdit(finding.Set("config.max_buffer_storage", fmt.Sprintf("%dMiB", storage>>20+1))))
 	}
 }
 

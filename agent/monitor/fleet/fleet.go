@@ -15,6 +15,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
@@ -37,6 +38,9 @@ type Config struct {
 	OtherHostTargets []mq.Target   // run by other agents that share the ledger
 	AgentID          string        // of this process, if it is an agent
 	MaxAge           time.Duration // if set, a task is also overdue without a success in this time
+
+	// Editor writes the instructions for the edits that findings advise, from the present files.
+	Editor editor.Editor
 
 	// IsLocalElsewhere marks the targets that only another host can reach.
 	IsLocalElsewhere map[string]bool
@@ -136,9 +140,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		}
 	}
 	if f.config.Selected {
-		for _, policy := range f.config.Policies {
-			s.selected = append(s.selected, policy.Name)
-		}
+		s.selected = policies.Names(f.config.Policies)
 	}
 	if s.Err != nil {
 		s.Add(LedgerFinding(fmt.Errorf("the ledger cannot be read: %w", s.Err)))
@@ -355,7 +357,7 @@ func hasResult(t record.Target) bool {
 // hasOtherPolicyNamed reports whether t is from a file that only shares the name of a configured
 // policy, such as an edited copy of it.
 func (c Config) hasOtherPolicyNamed(t record.Target) bool {
-	return t.PolicyFile != "" && slices.ContainsFunc(c.Policies, func(p policies.Policy) bool {
+	return t.PolicyFile != "" && slices.ContainsFunc(policies.For(c.Policies, t.Name), func(p policies.Policy) bool {
 		return p.Name == t.Policy && !p.External && policies.Digest(p) != t.PolicyDigest
 	})
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
@@ -219,7 +220,19 @@ func (f *Fleet) openFindings(target mq.Target, tasks []expectedTask, e monitor.E
 	for _, open := range all {
 		findings = append(findings, f.describe(target, open, tasks))
 	}
+	f.renewInstructions(target, findings)
 	return findings
+}
+
+// renewInstructions replaces the instructions that the runs have recorded. The operator may have changed
+// the target's block since then, and an outdated block would undo that change.
+func (f *Fleet) renewInstructions(target mq.Target, findings []Finding) {
+	var reported []editor.Reported
+	for i := range findings {
+		reported = append(reported, editor.Reported{Finding: &findings[i].Finding, Task: findings[i].Task})
+	}
+	sameLog := slices.DeleteFunc(f.sameLog(target.Name), func(name string) bool { return f.watches[name].Retired != nil })
+	f.config.Editor.Complete(target, sameLog, reported)
 }
 
 func recoveryFindings(open []Finding) []finding.Finding {
@@ -248,11 +261,11 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 	runs := cmp.Or(f.runsByTask[target.Name][source.Task], &taskRuns{}) // another instance may have found it
 	switch {
 	case f.watches[target.Name].Standby && open.SurvivesFailover():
-		described.Remedy += " This instance is now a standby. The finding moves to the target of the active instance once a run has checked that target."
+		described.Finding = described.AddToRemedy("This instance is now a standby. The finding moves to the target of the active instance once a run has checked that target.")
 	case open.NeedsApply:
-		described.Remedy += " Only an apply can check this again."
+		described.Finding = described.AddToRemedy("Only an apply can check this again.")
 	case source.Run != runs.last.orZero().ID:
-		described.Remedy += " This was found at " + monitor.FormatTime(source.At) + ", and no run has ruled it out since."
+		described.Finding = described.AddToRemedy("This was found at " + monitor.FormatTime(source.At) + ", and no run has ruled it out since.")
 	}
 	return described
 }

@@ -49,7 +49,7 @@ func (Driver) CheckProtection(ctx context.Context, source platform.ProtectionSou
 func checkCopiedInTime(ctx context.Context, source platform.ProtectionSource, target mq.Target, inventory recovery.Inventory) error {
 	rule, err := source.CopyingRule()
 	if errors.Is(err, platform.ErrNoCopyingTask) {
-		return fmt.Errorf(`%w; give its archive task a store and mode = "apply", and set LogManagement=Archive in qm.ini`, err)
+		return fmt.Errorf("%w; follow docs/reference/recovery-window.md#notes-with-automatic-log-management", err)
 	}
 	if err != nil {
 		return err

@@ -84,5 +84,6 @@ func (p Planner) windowFindings(forecast windowForecast, steps space.Decision) [
 	reason := fmt.Sprintf("the recovery window releases no log until about %s; at %s a day, that takes %s",
 		p.formatEnd(forecast), humanize.Bytes(forecast.bytesPerDay), humanize.BytesUp(growth))
 	return []finding.Finding{log.Forecast(p.Request.Target.Name, reason).About(finding.RecoveryWindow).
-		WithRemedy("Enlarge the disk by at least %s, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking))}
+		WithRemedy("Enlarge the disk by at least %s. If you cannot, `mqhk plan --target {target} --need %dMiB` shows the other options. "+
+			"See docs/guides/backups.md#disk-space.", humanize.BytesUp(lacking), lacking>>20+1)}
 }

@@ -154,7 +154,7 @@ func resolved(f finding.Finding) finding.Finding {
 	}
 	f.Severity = finding.Info
 	f.BlocksDeletion = false
-	f.Remedy = "No action needed."
+	f = f.WithRemedy("No action needed.")
 	if f.Code == finding.SegmentDamaged || f.Code == finding.SegmentUnreadable {
 		f.Remedy = "Check the disk, and take a new backup: older ones may no longer roll forward."
 	}

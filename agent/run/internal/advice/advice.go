@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
@@ -21,7 +22,9 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // Request asks how to free space under the plan of one task.
@@ -30,11 +33,12 @@ type Request struct {
 	Bytes int64
 
 	Task guard.Task
-	// Rule is the task's retention rule, as if the recovery windows of other tasks that bind it were its own.
+	// Rule keeps what the task and all other tasks that bind it keep.
 	Rule recovery.RetentionRule
-	// ShortenWindows returns the changes to those other tasks that leave no window longer than length.
-	ShortenWindows func(length time.Duration) []record.TaskChange
-	PolicyFile     string // empty for a bundled policy
+	// Edit plans the edits of a step; see [editor.Editor.Plan].
+	Edit         func([]finding.Edit) (editor.Plan, error)
+	IsInModePlan bool
+	PolicyFile   string // empty for a bundled policy
 
 	Plan     sdk.Plan
 	Snapshot snapshot.Snapshot // on which the guard has checked the plan
@@ -50,10 +54,8 @@ func (r Request) store() storecheck.Checker { return storecheck.Checker{Env: r.E
 // FreeSpace returns the steps, and a finding if all of them together free too little.
 func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Finding) {
 	var options recovery.ReclaimPlan
-	// Raising an exceeded limit is one of the steps. Relaxing this task frees nothing that another keeps.
-	isObstacle := func(f finding.Finding) bool {
-		return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded || f.Code == finding.OtherPolicyKeeps
-	}
+	// Raising an exceeded limit is one of the steps.
+	isObstacle := func(f finding.Finding) bool { return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded }
 	switch i := slices.IndexFunc(r.Findings, isObstacle); {
 	case i >= 0 || r.IsBlocked:
 		options.Blocked = r.Findings[max(i, 0)].Message
@@ -75,6 +77,7 @@ func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Findi
 		if step.ToArchive > 0 {
 			entry.Prerequisites = append(entry.Prerequisites, r.storeObstacles(ctx, options.Steps[:i+1])...)
 		}
+		r.addEdit(&entry, step.Rule)
 		reclaim.Steps = append(reclaim.Steps, entry)
 		total = step.Total
 	}
@@ -198,11 +201,8 @@ func (r Request) describeStep(ctx context.Context, step recovery.Step) record.Re
 	if after := r.afterImages(); after != nil && step.Cost >= recovery.CostImages {
 		snap.Inventories = after
 	}
-	own := step.Rule
-	own.RecoveryWindow = min(own.RecoveryWindow, r.Task.RecoveryWindow)
 	entry := record.ReclaimStep{
 		Cost: step.Cost.String(), Explanation: costExplanations[step.Cost],
-		Settings: changedSettings(r.Task.RetentionRule(), own), OtherTasks: r.ShortenWindows(step.Rule.RecoveryWindow),
 		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
 		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: account.WorstReadiness(step.Recoverability),
@@ -229,6 +229,7 @@ func (r Request) describeStep(ctx context.Context, step recovery.Step) record.Re
 		if c.IsWindowOnly { // the step shortens it
 			continue
 		}
+		c.Rule = c.Rule.RelaxedTo(step.Rule) // as the step's edit leaves it
 		verdicts := recovery.GuardFor(snap.Decide(c.Retention()))
 		if slices.ContainsFunc(step.Segments, func(id recovery.SegmentID) bool {
 			segment, _ := snap.Segment(id)
@@ -252,24 +253,61 @@ var costExplanations = map[recovery.Cost]string{
 	recovery.CostUnsaved: "not required for recovery, but they or older segments were never saved, so archive them first. " +
 		"Without a copy, a data backup that was not noted can no longer be rolled forward",
 	recovery.CostMediaRecovery: "required for media recovery but not for a restart: archive them first, and restore them before a media recovery",
-	recovery.CostRestart:       "required for a restart: archive them first, and restore them before starting the queue manager again",
 }
 
-// changedSettings lists, in policy syntax, the settings that differ between two rules.
-func changedSettings(from, to recovery.RetentionRule) []string {
-	var changes []string
-	add := func(differs bool, format string, args ...any) {
-		if differs {
-			changes = append(changes, fmt.Sprintf(format, args...))
+// addEdit completes a step with the changes that lead to its rule. A step whose prerequisites are not
+// met gets no block, because the block would free nothing, and might be invalid.
+func (r Request) addEdit(step *record.ReclaimStep, rule recovery.RetentionRule) {
+	edits := editsBetween(r.Rule, rule)
+	isBundled := r.PolicyFile == ""
+	if r.IsInModePlan || isBundled && len(edits) > 0 {
+		edits = append(edits, finding.Set("mode", string(policies.Apply)))
+	}
+	if len(edits) == 0 {
+		return
+	}
+	plan, err := r.Edit(edits)
+	if err != nil && len(step.Prerequisites) == 0 {
+		step.Prerequisites = append(step.Prerequisites, err.Error())
+	}
+	if len(step.Prerequisites) == 0 {
+		step.Edit = plan.Instructions
+		step.NewPolicy = plan.NewPolicy
+	}
+	changes := slices.DeleteFunc(plan.Changes, func(c editor.Change) bool { return c.Target.Name != r.Task.Target.Name || c.Setting == "mode" })
+	for _, ofTask := range repeat.Group(changes, func(c editor.Change) [2]string { return [2]string{c.Policy.Name, c.Task.Name} }) {
+		change := record.TaskChange{Policy: ofTask[0].Policy.Name, Task: ofTask[0].Task.Name, File: ofTask[0].Policy.At.File}
+		for _, c := range ofTask {
+			change.Settings = append(change.Settings, c.Setting+" = "+c.Value)
+		}
+		if change.Policy == r.Task.Policy && change.Task == r.Task.Name {
+			step.Settings = change.Settings
+		} else {
+			step.OtherTasks = append(step.OtherTasks, change)
 		}
 	}
-	add(from.Strategy != to.Strategy, "strategy = %q", to.Strategy)
-	add(from.MaxDeletes != to.MaxDeletes, "no max_deletes limit")
-	add(from.MaxPercent != to.MaxPercent, "no max_percent limit")
-	add(from.MinAge != to.MinAge, "min_age = \"0s\"")
-	add(from.RecoveryWindow != to.RecoveryWindow, "recovery_window = %q", humanize.Duration(to.RecoveryWindow))
-	add(from.KeepNewest != to.KeepNewest, "keep_newest = %d", to.KeepNewest)
-	add(from.Margin != to.Margin, "margin = %d", to.Margin)
-	add(from.Unsaved != to.Unsaved, "unsaved = %q", to.Unsaved)
-	return changes
+}
+
+// editsBetween returns the edits that relax one rule to another.
+func editsBetween(from, to recovery.RetentionRule) []finding.Edit {
+	const (
+		afterApply  = "When the disk has room again"
+		afterBackup = "When the disk has room again and you have taken a new backup"
+		afterImages = "When new media images have been recorded, and `mqhk plan` no longer reports segment-archived"
+	)
+	var edits []finding.Edit
+	add := func(differs bool, setting string, value any, until string) {
+		if differs {
+			edits = append(edits, finding.Set(setting, value).Temporary(until))
+		}
+	}
+	add(from.MaxDeletes != to.MaxDeletes, "limits.max_deletes", policies.NoMaxDeletes, afterApply)
+	add(from.MaxPercent != to.MaxPercent, "limits.max_percent", policies.NoMaxPercent, afterApply)
+	add(from.MinAge != to.MinAge, "min_age", to.MinAge, afterBackup)
+	add(from.RecoveryWindow != to.RecoveryWindow, "recovery_window", to.RecoveryWindow, afterBackup)
+	add(from.KeepNewest != to.KeepNewest, "keep_newest", to.KeepNewest, afterApply)
+	add(from.Margin != to.Margin, "margin", to.Margin, afterApply)
+	add(from.Unsaved != to.Unsaved, "unsaved", to.Unsaved, "")
+	add(from.Strategy != to.Strategy, "strategy", to.Strategy, afterImages)
+	return edits
 }

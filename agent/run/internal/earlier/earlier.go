@@ -87,7 +87,9 @@ func (r *Runs) warnOfGrowingBacklog(ctx context.Context, rec record.Target) reco
 		f := finding.ForTarget(rec.Name, finding.LimitReached, "the limit on deletions is too low: the backlog of %s has grown from %d to %d segments since %s",
 			manager, then.backlog[manager], now.backlog[manager], then.observed.Format(time.DateOnly))
 		f = f.About(manager).WithSeverity(finding.Warning).WithMeasurement(float64(now.backlog[manager]), finding.Count).
-			WithRemedy("Raise max_deletes or max_percent, or let the task apply more often. The warning ends when the backlog is no larger than it was a week before.")
+			WithRemedy("Raise the limit with the edit below, and run `mqhk run --target {target} --apply`. " +
+				"The warning ends when the backlog is no larger than it was a week before.").
+			WithEdit(finding.Set("limits.max_deletes", rec.Totals.Delete+now.backlog[manager]))
 		rec.Findings = slices.DeleteFunc(rec.Findings, func(info finding.Finding) bool { // it says that no action is needed
 			isOfOtherMember := info.Object != manager && now.backlog[info.Object] > 0
 			return isAboutBacklog(info) && info.Severity == finding.Info && !isOfOtherMember

@@ -2,7 +2,6 @@ package guard
 
 import (
 	"fmt"
-	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/core/classify"
@@ -62,9 +61,9 @@ func checkAllowList(task Task, actions []sdk.Action) []finding.Finding {
 		}
 		parts = append(parts, part+")")
 	}
-	return []finding.Finding{finding.ForTarget(task.Target.Name, finding.ActionRefused,
-		"task %s does not allow plugin %s to plan %s; to allow it, add this line to the task: %s",
-		task.FullName(), task.Plugin, strings.Join(parts, ", "), task.Allow.With(missing...))}
+	f := finding.ForTarget(task.Target.Name, finding.ActionRefused, "task %s does not allow plugin %s to plan %s", task.FullName(), task.Plugin, strings.Join(parts, ", "))
+	f = f.WithRemedy("Nothing was changed. If you want the task to do that on this target, make the edit below.")
+	return []finding.Finding{f.WithEdit(finding.Set("allow", missing.Strings()))}
 }
 
 // OptIn returns the capability without which a kind of action is only reported, if it has one.
@@ -88,15 +87,4 @@ func splitByOptIn(task Task, actions []sdk.Action) (permitted, withheld []sdk.Ac
 		missing = missing.With(optIn)
 	}
 	return permitted, withheld, missing
-}
-
-// AllowLine returns the allow list to suggest for a task that lacks some capabilities. A list
-// that is written in the task replaces the plugin's default. If the task also matches targets on
-// other platforms, which may need the default, the suggestion therefore includes it.
-func (t Task) AllowLine(missing policies.Capabilities) policies.Capabilities {
-	isOtherPlatform := func(pattern string) bool { return !strings.HasPrefix(pattern, string(t.Target.Platform)+"/") }
-	if slices.ContainsFunc(t.Targets, isOtherPlatform) {
-		return t.Allow.With(missing...)
-	}
-	return t.AllowOverride().With(missing...)
 }

@@ -104,8 +104,7 @@ func adviseRoom(action sdk.Action, responses map[mq.Query]mq.Response) string {
 	for _, file := range action.Files {
 		size += max(file.Bytes, int64(len(responses[file.Query].Body)))
 	}
-	return fmt.Sprintf("the files need up to %s, so enlarge the store's file system; if the task has a save_limit, "+
-		"you can instead set save_limit below the free space, to save and delete only the oldest files", humanize.BytesUp(size))
+	return fmt.Sprintf("the files need up to %s, so enlarge the store's file system", humanize.BytesUp(size))
 }
 
 // delete deletes the files of an action that are unchanged, and that no document has left out.

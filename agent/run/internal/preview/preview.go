@@ -120,6 +120,5 @@ func (in Input) percentWarning(c guard.Constraint, decision recovery.Decision, a
 		"after the %s, more than %d percent of the %ss may be eligible for deletion, which is the max_percent of policy %s; an apply would then delete none of them",
 		after, c.Rule.MaxPercent, target.Platform.SegmentNoun(), c.Policy)
 	f.BlocksDeletion = false
-	return []finding.Finding{f.WithSeverity(finding.Warning).
-		WithRemedy("If that many deletions are expected, raise limits.max_percent before the apply.")}
+	return []finding.Finding{f.WithSeverity(finding.Warning)}
 }

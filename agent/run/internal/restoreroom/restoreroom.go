@@ -45,7 +45,7 @@ func Check(target string, readiness record.Readiness, snap snapshot.Snapshot, ac
 			f := finding.ForTarget(target, finding.NoRoomToRestore,
 				"the oldest backups in the recovery window can be rolled forward only on a larger disk, because %v", err)
 			findings = append(findings, f.About(finding.RecoveryWindow).WithSeverity(finding.Warning).
-				WithRemedy("Enlarge the disk, or take backups more often and shorten recovery_window. See docs/guides/backups.md#disk-space."))
+				WithRemedy("Enlarge the disk, or have a larger one ready for such a recovery. See docs/guides/backups.md#disk-space."))
 		}
 		return findings, readiness
 	}

@@ -54,13 +54,16 @@ func (c Checker) Findings(ctx context.Context, logPath string) []finding.Finding
 	oneFinding := func(code finding.Code, format string, args ...any) []finding.Finding {
 		return []finding.Finding{finding.ForTarget(c.Task.Target.Name, code, format, args...).About(name)}
 	}
+	noStore := func(format string, args ...any) []finding.Finding {
+		return []finding.Finding{oneFinding(finding.StoreUnusable, format, args...)[0].WithEdit(finding.AnyStore)}
+	}
 	switch {
 	case c.migrates():
 		return nil
 	case name == "":
-		return oneFinding(finding.StoreUnusable, "the task names no store; an apply would archive nothing, and delete only segments that need no copy")
+		return noStore("the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
-		return oneFinding(finding.StoreUnusable, "store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+		return noStore("store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
 	case c.Task.Driver.Traits().UsesSaveFiles && settings.Library == "":
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver; set \"library\" in its block", name)
 	}
@@ -164,7 +167,8 @@ func (c Checker) RetainUncopied(plan *sdk.Plan) {
 	})
 	if hasStore && !hasFailed {
 		plan.Findings = append(plan.Findings, finding.New(finding.NotSaved, "%s: %s are retained until the site has saved them and all older ones, because store %s is external",
-			c.Task.Target.Name, c.Task.Target.Platform.CountSegments(len(retained)), c.Task.Store).About(c.Task.Store))
+			c.Task.Target.Name, c.Task.Target.Platform.CountSegments(len(retained)), c.Task.Store).About(c.Task.Store).
+			WithRemedy("Save them with the product that the store stands for. On Multiplatforms, that job must record each extent with mqhk note saved."))
 	}
 }
 

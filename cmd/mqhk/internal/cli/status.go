@@ -266,8 +266,12 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 			}
 			out.Statusf(stateStatus(monitor.StateOf(f.Severity, true)), " %s\n", report.Printable(strings.ReplaceAll(text, "\n", "; ")))
 		}
-		if remedy := related[0].Remedy; remedy != "" {
-			out.Printf("  %s\n", report.Printable(remedy))
+		sentences, instructions := related[0].SplitRemedy()
+		if sentences != "" {
+			out.Printf("  %s\n", report.Printable(sentences))
+		}
+		for line := range strings.Lines(instructions) {
+			out.Printf("  %s\n", report.EscapeLines(strings.TrimSuffix(line, "\n")))
 		}
 		for _, f := range related {
 			writeEffects(out, f, verbose)

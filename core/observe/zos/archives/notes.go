@@ -79,17 +79,17 @@ func (b *builder) addPageSetBackups(l *memberLog) {
 		l.report(finding.New(finding.BackupUnusable, "it has OFFLOAD(NO) and no page set backup is noted, so this member keeps any archive logs that it has").
 			WithSeverity(finding.Info).WithRemedy("No action needed, if you never roll a page set backup forward."))
 	case len(notes) == 0:
-		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s) and there is no recovery_window, so this member keeps its whole log", b.group.Name).
-			WithRemedy(noteBackupRemedy)
+		f := finding.New(finding.BackupUnusable, "no page set backup is noted (mqhk note pageset-backup %s) and there is no recovery_window, so this member keeps its whole log", b.group.Name)
+		f = withNoteBackupRemedy(f)
 		// It is critical only if no member's log can be cleaned.
 		if slices.ContainsFunc(b.group.Notes, func(n agentstate.Note) bool { return n.Kind == agentstate.PageSetBackup }) {
 			f.Severity = finding.Warning
 		}
 		l.reportUnknownNeed(f)
 	case notedBackups < b.rules.Generations:
-		l.reportUnknownNeed(finding.New(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
-			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups).
-			WithSeverity(finding.Warning).WithRemedy(noteBackupRemedy))
+		f := finding.New(finding.BackupUnusable, "%d page set backups are kept (page_set_generations) but only "+
+			"%d noted: the logs that the others need are unknown", b.rules.Generations, notedBackups)
+		l.reportUnknownNeed(withNoteBackupRemedy(f.WithSeverity(finding.Warning)))
 	case b.rules.Spare:
 		b.addSpareBackup(l, len(notes))
 	}
@@ -274,5 +274,9 @@ func (b *builder) holdAllForNote(n agentstate.Note, detail string) {
 	}
 }
 
-const noteBackupRemedy = "Set recovery_window in the policy, longer than the age of your oldest page set backup. " +
-	"Or make the job that copies the page sets run mqhk note pageset-backup first. See docs/guides/backups.md."
+// withNoteBackupRemedy offers a window that covers monthly backups. One that is too long only keeps more log.
+func withNoteBackupRemedy(f finding.Finding) finding.Finding {
+	f = f.WithRemedy("Make the job that copies the page sets run mqhk note pageset-backup first. Or set a recovery window with the edit below. " +
+		"It gives up the backups that are older than 35 days, so write a time that is longer than the age of your oldest page set backup. See docs/guides/backups.md.")
+	return f.WithEdit(finding.Set("recovery_window", "35d"))
+}

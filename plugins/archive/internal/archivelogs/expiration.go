@@ -24,12 +24,12 @@ type need struct {
 	isWindow  bool          // it is that of the recovery window, and has no kind
 }
 
-// remedy returns advice on keeping the log longer, preceded by the way to end the need instead.
+// remedy returns advice on keeping the log longer, preceded by the way to end a note's need instead.
 func (n need) remedy(advice string) string {
 	if n.isWindow {
-		return "If you rely on no backup of that age, shorten recovery_window. Otherwise " + advice
+		return "To protect the oldest backups in the recovery window, " + advice
 	}
-	return "If that backup no longer exists, end its note or set page_set_generations. Otherwise " + advice
+	return "If that backup no longer exists, end its note. Otherwise " + advice
 }
 
 // needs holds the needs of one log, oldest first.

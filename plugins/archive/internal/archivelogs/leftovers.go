@@ -33,7 +33,9 @@ func (p *planner) unlistedFindings() []finding.Finding {
 		if len(older) > 0 {
 			parts = append(parts, describeUnlisted(log, older)+" too old to be in the BSDS of "+log.Member+", so MQ cannot read them")
 		}
+		var edit finding.Edit
 		if len(older) > 0 && !p.request.Retention.DeletesUnlisted {
+			edit = allowUnlisted
 			remedies = append(remedies, unlistedRemedy)
 		}
 		if len(strays) > 0 {
@@ -49,12 +51,14 @@ func (p *planner) unlistedFindings() []finding.Finding {
 		}
 		found = append(found, p.newFinding(finding.ForeignFiles, "%s", strings.Join(parts, "; ")).
 			About(log.Member).WithMeasurement(float64(len(older)+len(strays)), finding.Count).WithSeverity(finding.Info).
-			WithRemedy("%s", strings.Join(remedies, " ")))
+			WithRemedy("%s", strings.Join(remedies, " ")).WithEdit(edit))
 	}
 	return found
 }
 
-const unlistedRemedy = `If no other queue manager uses the prefix, and the logs are not kept for audit, add "delete-unlisted-archive-logs" to the task's allow list. ` +
+var allowUnlisted = finding.Set("allow", []string{"delete-unlisted-archive-logs"})
+
+const unlistedRemedy = "If no other queue manager uses the prefix, and the logs are not kept for audit, the edit below lets mqhk delete them. " +
 	"See docs/platforms/zos.md#logs-that-the-bsds-no-longer-lists."
 
 // describeUnlisted returns the subject and verb of a sentence about some data sets, such as
@@ -86,7 +90,7 @@ var permanentReasons = map[string]string{
 	archives.ReasonOwnerUnknown:     "Find out whose they are, and delete them yourself. Give each queue manager its own prefixes (ARCPFX1, ARCPFX2).",
 	archives.ReasonOldestLogKept:    "The BSDS covers hardly more log than is needed. Raise MAXARCH (SET LOG, CSQ6LOGP), use larger active logs, or keep less log.",
 	archives.ReasonNotPermitted:     unlistedRemedy,
-	archives.ReasonOtherCopy:        "Take delete_copy out of the task, so that the runs delete both copies in turn.",
+	archives.ReasonOtherCopy:        "With the edit below, the runs delete both copies in turn.",
 }
 
 // notRemovedFindings reports the unneeded data sets that a task will never remove, although it may
@@ -124,15 +128,22 @@ func (p *planner) notRemovedFindings() []finding.Finding {
 			oldest := log.Inventory.Segments[alike[first]].ID.Name
 			verdict := verdicts[alike[first]]
 			remedy := permanentReasons[verdict.Reason]
-			if verdict.Reason == archives.ReasonNotPermitted && p.migrates() {
+			var edit finding.Edit
+			switch {
+			case verdict.Reason == archives.ReasonOtherCopy:
+				edit = finding.Set("config."+deleteCopySetting, 0)
+			case verdict.Reason != archives.ReasonNotPermitted:
+			case p.migrates():
 				remedy = "Migrate or delete them yourself."
+			default:
+				edit = allowUnlisted
 			}
 			if verdict.Reason == archives.ReasonNotPermitted && p.isLimited(log) {
-				remedy = "Raise max_deletes, so that no more logs leave the BSDS before their turn. " + remedy
+				remedy = "The task's limit on deletions lets logs leave the BSDS before their turn. " + remedy
 			}
 			found = append(found, p.newFinding(finding.LogNotRemoved, "the task will never %s %s of %s (%s). The oldest, %s, is %s",
 				verb, humanize.Count(count.count, "data set"), log.Member, humanize.Bytes(count.bytes), oldest, verdict.Explanation).
-				About(oldest).WithMeasurement(float64(count.count), finding.Count).WithRemedy("%s", remedy))
+				About(oldest).WithMeasurement(float64(count.count), finding.Count).WithRemedy("%s", remedy).WithEdit(edit))
 		}
 	}
 	return found

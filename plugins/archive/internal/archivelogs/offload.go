@@ -33,8 +33,12 @@ func (p *planner) offloadFindings(log *archives.Log) []finding.Finding {
 		return nil
 	}
 	f := p.newFinding(finding.SegmentAtRisk, "%s has OFFLOAD(NO), so it writes no archive logs, and overwrites the log that %s needs", m.Name, neededBy)
-	return []finding.Finding{f.About(object).WithRemedy("Set OFFLOAD=YES in CSQ6LOGP, restart the member, and take new backups. " +
-		"For a test system that needs no such recovery, use a policy without recovery_window, and end the notes and holds.")}
+	const offload = "Set OFFLOAD=YES in CSQ6LOGP, restart the member, and take new backups. For a test system that needs no such recovery, "
+	if object != finding.RecoveryWindow {
+		return []finding.Finding{f.About(object).WithRemedy(offload + "end the notes and holds.")}
+	}
+	f = f.About(object).WithRemedy(offload + "make the edit below, and end the notes and holds. That gives up the page set backups of all its members.")
+	return []finding.Finding{f.WithEdit(finding.Set("recovery_window", "0s"))}
 }
 
 // reusesActiveLogsWithin reports whether all active logs of a member were begun within the given time.

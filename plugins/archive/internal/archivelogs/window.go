@@ -18,6 +18,7 @@ type windowObstacle struct {
 	parameter string
 	actual    int64
 	required  int64
+	longest   time.Duration // the longest window that the actual value covers
 }
 
 // windowObstacles returns the parameters of a member with which the window cannot hold.
@@ -30,12 +31,13 @@ func (p *planner) windowObstacles(log *archives.Log) []windowObstacle {
 	var obstacles []windowObstacle
 	days := int64(math.Ceil(hours/24)) + 1                                                       // a data set expires at the start of its last day
 	if retention := log.Map.Member.ArchiveRetention().Value; retention > 0 && retention < days { // 0 sets no date
-		obstacles = append(obstacles, windowObstacle{"ARCRETN", retention, days})
+		obstacles = append(obstacles, windowObstacle{"ARCRETN", retention, days, time.Duration(retention-2) * day})
 	}
 	estimate := p.estimateBSDSLifetime(log.Member)
 	entries := int64(math.Ceil(hours * estimate.PerHour))
 	if estimate.isKnown() && estimate.Capacity.Value < entries {
-		obstacles = append(obstacles, windowObstacle{"MAXARCH", estimate.Capacity.Value, entries})
+		covered := time.Duration(float64(estimate.Capacity.Value) / estimate.PerHour * float64(time.Hour))
+		obstacles = append(obstacles, windowObstacle{"MAXARCH", estimate.Capacity.Value, entries, (covered - day).Truncate(day)})
 	}
 	return obstacles
 }
@@ -45,11 +47,13 @@ func (p *planner) windowObstacles(log *archives.Log) []windowObstacle {
 func (p *planner) windowFindings() []finding.Finding {
 	var causes []string
 	required := map[string]int64{} // by parameter
+	longest := p.request.Retention.Window()
 	for i := range p.facts.Logs {
 		log := &p.facts.Logs[i]
 		for _, o := range p.windowObstacles(log) {
 			causes = append(causes, fmt.Sprintf("%s has %s(%d)", log.Member, o.parameter, o.actual))
 			required[o.parameter] = max(required[o.parameter], o.required)
+			longest = min(longest, o.longest)
 		}
 	}
 	if len(causes) == 0 {
@@ -68,7 +72,12 @@ func (p *planner) windowFindings() []finding.Finding {
 	}
 	f := p.newFinding(finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered, because archive logs expire or leave the BSDS too early: %s",
 		humanize.Duration(p.request.Retention.Window()), strings.Join(causes, ", "))
-	return []finding.Finding{f.About(finding.RecoveryWindow).WithRemedy("%sOr back up the page sets more often, and shorten recovery_window.", remedy)}
+	f = f.About(finding.RecoveryWindow).WithRemedy("%s", strings.TrimSpace(remedy))
+	if longest >= day {
+		f = f.AddToRemedy(fmt.Sprintf("Or, if you rely on no page set backup that is older than %s, make the edit below. It gives up the older backups.", humanize.Duration(longest)))
+		f = f.WithEdit(finding.Set("recovery_window", longest))
+	}
+	return []finding.Finding{f}
 }
 
 // windowNeeds returns the needs of the usable backups in the window, so that the existing archive

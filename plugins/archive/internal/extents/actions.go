@@ -159,13 +159,13 @@ func (p planner) missingStoreFindings(name string) []finding.Finding {
 			extents += " to " + unprotected[len(unprotected)-1].Name
 		}
 		found = append(found, finding.New(finding.SegmentAtRisk, "%s: %s: %s; no copy is made because the task has no store", name, extents, reason).
-			WithRemedy("Give the task a store. With LogManagement=Automatic or Native HA, also follow docs/reference/recovery-window.md#notes-with-automatic-log-management. "+
-				"If you do not need this log, lift its hold (mqhk hold lift) or end its note (mqhk note end).").WithSeverity(finding.Critical))
+			WithRemedy("Give the task a store with the edit below. With LogManagement=Automatic or Native HA, also follow docs/reference/recovery-window.md#notes-with-automatic-log-management. "+
+				"If you do not need this log, lift its hold (mqhk hold lift) or end its note (mqhk note end).").WithEdit(finding.AnyStore).WithSeverity(finding.Critical))
 	}
 	if waitingCount > 0 {
 		f := finding.New(finding.StoreUnusable,
 			"%s: the queue manager is waiting for %d of its extents to be archived, but the task "+
-				"has no store; mqhk will not archive them until one is configured", name, waitingCount)
+				"has no store; mqhk will not archive them until one is configured", name, waitingCount).WithEdit(finding.AnyStore)
 		if p.isArchivedBySite() {
 			f = f.WithSeverity(finding.Info).WithRemedy("No action needed, if your own job archives the extents.")
 		}

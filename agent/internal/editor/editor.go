@@ -1,0 +1,466 @@
+// Package editor turns the edits that mqhk advises into instructions for an operator: the target
+// blocks to add or replace, with their policies and files. All advice to change a task's setting
+// goes through [Editor.Plan], so that it changes no other target, and leaves the configuration valid.
+// The package changes no file.
+package editor
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// Editor knows the policies of a site. The zero value knows none, and has no instructions.
+type Editor struct {
+	Config *policies.Configuration
+	// External are the policies of the files that --policy names.
+	External []policies.Policy
+	// HasOtherHosts is set if other hosts are known to run mqhk with these policies.
+	HasOtherHosts bool
+}
+
+// Request asks for the instructions to change one task on one target.
+type Request struct {
+	Target mq.Target
+	// SameLog names the other targets that have the log of Target, and are not retired. They get the
+	// same change, or a failover would undo it.
+	SameLog []string
+	Task    string // POLICY/TASK
+	Edits   []finding.Edit
+	// OnlyRelax keeps an edit from making the recovery window of Task longer. The other retention
+	// settings are never changed so that they keep more.
+	OnlyRelax bool
+}
+
+// Plan is the answer to a [Request].
+type Plan struct {
+	// Instructions are the lines for the operator; see [finding.Paragraphs]. They are empty if the
+	// configuration already has the values.
+	Instructions string
+	Changes      []Change
+	// NewPolicy is the name of the policy to write, if the task is in a bundled one.
+	NewPolicy string
+}
+
+// Change is the change of one setting of one task on one target.
+type Change struct {
+	finding.Edit
+	Target  mq.Target
+	Policy  policies.Policy // its variant for Target
+	Task    policies.Task
+	Earlier string // the value before; see [policies.Configuration.Setting]
+}
+
+// ErrUnknownTask means that no policy has the task of a request on its target.
+var ErrUnknownTask = errors.New("the task is no longer configured for this target")
+
+// policyTask is a task as it runs on one target.
+type policyTask struct {
+	policy policies.Policy
+	policies.Task
+}
+
+func (t policyTask) fullName() string { return t.policy.Name + "/" + t.Name }
+
+func (t policyTask) isInModeApply() bool { return t.policy.ModeOf(t.Task) == policies.Apply }
+
+func (t policyTask) window() time.Duration { return t.RetentionRule().Window() }
+
+// Plan returns the instructions for a request. Any error but [ErrUnknownTask] says what the operator
+// must do before the edit is possible. The plan may then still list the changes.
+func (e Editor) Plan(r Request) (Plan, error) {
+	tasks := e.tasksOn(r.Target)
+	i := slices.IndexFunc(tasks, func(t policyTask) bool { return t.fullName() == r.Task })
+	if i < 0 {
+		return Plan{}, ErrUnknownTask
+	}
+	own := tasks[i]
+	edits, err := e.withStoreNamed(r.Edits, tasks)
+	if err != nil {
+		return Plan{}, err
+	}
+	r.Edits = edits
+
+	var plan Plan
+	instances := e.instances(r)
+	for _, instance := range instances {
+		plan.Changes = append(plan.Changes, e.changesOn(instance, own, r)...)
+	}
+	if len(plan.Changes) == 0 {
+		return plan, nil
+	}
+	var lines []string
+	policyOf := func(c Change) policies.Position { return c.Policy.At }
+	for _, ofPolicy := range repeat.Group(plan.Changes, policyOf) {
+		more, err := e.describePolicy(&plan, ofPolicy)
+		if err != nil {
+			return Plan{Changes: plan.Changes}, err
+		}
+		lines = append(lines, more...)
+	}
+	if losesBackups(plan.Changes) {
+		lines = append(lines, fmt.Sprintf("%s has no recovery window, so mqhk will then delete the log of each backup that has no note. "+
+			"If you rely on backups, first read docs/guides/backups.md.", r.Target.Name))
+	}
+	if len(instances) > 1 {
+		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
+	}
+	if e.HasOtherHosts || len(r.SameLog) > 0 || r.Target.HACluster {
+		lines = append(lines, fmt.Sprintf("If mqhk runs on several hosts for %s, edit the files on all of them.", r.Target.ManagerName()))
+	}
+	plan.Instructions = strings.Join(append(lines, undoSentences(plan.Changes)...), "\n")
+	return plan, nil
+}
+
+// losesBackups reports whether the changes turn deletion on for a log that no recovery window
+// protects. On z/OS, mqhk keeps the whole log in that case.
+func losesBackups(changes []Change) bool {
+	hasWindow := slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "recovery_window" })
+	return !hasWindow && slices.ContainsFunc(changes, func(c Change) bool {
+		return c.Setting == "mode" && c.Task.UsesStrategy() && c.Task.RetentionRule().Window() == 0 && c.Target.Platform != mq.ZOS
+	})
+}
+
+func names(targets []mq.Target) []string {
+	return repeat.Distinct(targets, func(t mq.Target) string { return t.Name })
+}
+
+// instances returns the target of a request, and those with its log. One that has left the
+// configuration needs no block, unless another host may still have it.
+func (e Editor) instances(r Request) []mq.Target {
+	instances := []mq.Target{r.Target}
+	for _, name := range r.SameLog {
+		if _, isConfigured := e.Config.Target(name); isConfigured || e.Config.Ledger.IsShared() {
+			other := r.Target
+			other.Name = name
+			instances = append(instances, other)
+		}
+	}
+	return instances
+}
+
+// tasksOn returns the tasks on a target. Those of a named file come first, because the file may
+// repeat the name of a configured policy.
+func (e Editor) tasksOn(target mq.Target) []policyTask {
+	if e.Config == nil {
+		return nil
+	}
+	var tasks []policyTask
+	for _, policy := range slices.Concat(e.External, e.Config.Policies) {
+		for _, task := range policy.Tasks {
+			if task.Selects(target) {
+				tasks = append(tasks, policyTask{policy, task})
+			}
+		}
+	}
+	return tasks
+}
+
+// withStoreNamed replaces [finding.AnyStore]. It prefers a store that the target already uses.
+func (e Editor) withStoreNamed(edits []finding.Edit, tasks []policyTask) ([]finding.Edit, error) {
+	i := slices.Index(edits, finding.AnyStore)
+	if i < 0 {
+		return edits, nil
+	}
+	var candidates []string
+	for _, t := range tasks {
+		if !t.policy.Bundled {
+			candidates = append(candidates, t.Store)
+		}
+	}
+	for _, store := range e.Config.Stores {
+		candidates = append(candidates, store.Name)
+	}
+	for _, name := range candidates {
+		if store, ok := e.Config.Store(name); ok && store.Kind != "external" {
+			return slices.Replace(slices.Clone(edits), i, i+1, finding.Set("store", name)), nil
+		}
+	}
+	return nil, errors.New("the configuration has no store to which mqhk can copy; declare one as in docs/guides/policies.md#stores")
+}
+
+// changesOn returns the changes on one instance. A segment stays while any task keeps it, so an edit
+// that lets more log go also changes each other task that would still keep that log.
+func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []Change {
+	tasks := e.tasksOn(instance)
+	i := indexOfOwnTask(tasks, reporter, r.Edits)
+	if i < 0 {
+		return nil
+	}
+	own := tasks[i]
+	others := slices.DeleteFunc(slices.Delete(tasks, i, i+1), func(t policyTask) bool { return !t.UsesStrategy() || !own.UsesStrategy() })
+
+	var changes []Change
+	add := func(t policyTask, edit finding.Edit) {
+		if earlier := e.Config.Setting(t.policy, t.Task, edit.Setting); earlier != edit.Value {
+			changes = append(changes, Change{Edit: edit, Target: instance, Policy: t.policy, Task: t.Task, Earlier: earlier})
+		}
+	}
+	edits := withMinAge(r.Edits)
+	for _, edit := range edits {
+		if edit.Setting == "allow" {
+			edit = withAllowed(edit, own.Task)
+		}
+		keepsMore, isRetention := compareRetention(own.RetentionRule(), edit)
+		if keepsMore || !isRetention || !r.OnlyRelax && edit.Setting == "recovery_window" {
+			add(own, edit)
+		}
+	}
+
+	// The recovery windows of the tasks in mode plan bind until a configured task is in mode apply.
+	isLive := func(t policyTask) bool { return t.isInModeApply() && !t.policy.External }
+	windowsBind := !isLive(own) && !slices.ContainsFunc(others, isLive)
+	if _, goesLive := find(edits, "mode"); windowsBind && goesLive && !own.policy.External && len(changes) > 0 {
+		windowsBind = false
+		changes = withInheritedWindow(changes, own, others, edits)
+	}
+	for _, other := range others {
+		for _, edit := range edits {
+			isWindow := edit.Setting == "recovery_window" || edit.Setting == "min_age"
+			if keepsMore, _ := compareRetention(other.RetentionRule(), edit); keepsMore && (other.isInModeApply() || isWindow && windowsBind) {
+				add(other, edit)
+			}
+		}
+	}
+	return changes
+}
+
+// indexOfOwnTask returns the task of an instance that the edits are meant for, or -1.
+func indexOfOwnTask(tasks []policyTask, reporter policyTask, edits []finding.Edit) int {
+	i := slices.IndexFunc(tasks, func(t policyTask) bool { return t.fullName() == reporter.fullName() })
+	if i < 0 { // this instance has another policy
+		i = slices.IndexFunc(tasks, func(t policyTask) bool { return !t.policy.Bundled && t.Program() == reporter.Program() })
+	}
+	if mode, _ := find(edits, "mode"); i < 0 || !mode.AllTasks || tasks[i].policy.SetsModePlan(tasks[i].Task) {
+		return i
+	}
+	// All tasks of the policy change their mode, and that of the log decides what is given up.
+	ofLog := slices.IndexFunc(tasks, func(t policyTask) bool {
+		return t.policy.At == tasks[i].policy.At && t.UsesStrategy() && !t.isInModeApply() && !t.policy.SetsModePlan(t.Task)
+	})
+	if ofLog < 0 {
+		return i
+	}
+	return ofLog
+}
+
+func find(edits []finding.Edit, setting string) (finding.Edit, bool) {
+	i := slices.IndexFunc(edits, func(edit finding.Edit) bool { return edit.Setting == setting })
+	if i < 0 {
+		return finding.Edit{}, false
+	}
+	return edits[i], true
+}
+
+// withAllowed returns an edit of allow with the actions that the task needs to keep.
+func withAllowed(edit finding.Edit, task policies.Task) finding.Edit {
+	var names []string
+	if err := json.Unmarshal([]byte(edit.Value), &names); err != nil {
+		return edit // the check of the block rejects it
+	}
+	var added policies.Capabilities
+	for _, name := range names {
+		c, err := policies.ParseCapability(name)
+		if err != nil {
+			return edit
+		}
+		added = append(added, c)
+	}
+	allowed := task.Allow
+	forArchiveLogs := policies.Actions(policies.AllowDeleteArchiveLogs, policies.AllowMigrateArchiveLogs, policies.AllowDeleteUnlistedArchiveLogs)
+	if slices.ContainsFunc(added, forArchiveLogs.Has) { // the plugin's default is for other platforms
+		allowed = task.AllowOverride()
+	}
+	edit.Value = finding.Set("allow", allowed.With(added...).Strings()).Value
+	return edit
+}
+
+// withMinAge returns the edits, followed by one for min_age if they change only the other name of the window.
+func withMinAge(edits []finding.Edit) []finding.Edit {
+	window, hasWindow := find(edits, "recovery_window")
+	if _, hasMinAge := find(edits, "min_age"); hasMinAge || !hasWindow {
+		return edits
+	}
+	window.Setting = "min_age"
+	return append(slices.Clone(edits), window)
+}
+
+// withInheritedWindow gives own, which changes to mode apply, the longest recovery window of the
+// others. Their windows then no longer bind, and their backups must not be given up by accident.
+func withInheritedWindow(changes []Change, own policyTask, others []policyTask, edits []finding.Edit) []Change {
+	var longest time.Duration
+	for _, other := range others {
+		longest = max(longest, other.window())
+	}
+	if longest <= own.window() {
+		return changes
+	}
+	inherited := finding.Set("recovery_window", longest)
+	window := Change{Edit: inherited, Target: changes[0].Target, Policy: own.policy, Task: own.Task, Earlier: inherited.Value}
+	if shorter, ok := find(edits, "recovery_window"); ok {
+		window.Edit = shorter
+	}
+	return append(slices.DeleteFunc(changes, func(c Change) bool { return c.Setting == "recovery_window" }), window)
+}
+
+// compareRetention reports whether a rule keeps more log than it would with an edit. isRetention is
+// false for a setting that does not decide which log is kept.
+func compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore, isRetention bool) {
+	text := strings.Trim(edit.Value, `"`)
+	number, _ := strconv.Atoi(text) // an invalid value is found when the block is checked
+	duration, _ := policies.ParseDuration(text)
+	switch edit.Setting {
+	case "recovery_window":
+		return rule.RecoveryWindow > duration, true
+	case "min_age":
+		return rule.MinAge > duration, true
+	case "keep_newest":
+		return rule.KeepNewest > number, true
+	case "margin":
+		return rule.Margin > number, true
+	case "limits.max_deletes":
+		return rule.MaxDeletes > 0 && rule.MaxDeletes < number, true
+	case "limits.max_percent":
+		return rule.MaxPercent > 0 && rule.MaxPercent < number, true
+	case "strategy":
+		strategy, _ := recovery.ParseStrategy(text)
+		return rule.Strategy < strategy, true
+	case "unsaved":
+		unsaved, _ := recovery.ParseUnsaved(text)
+		return rule.Unsaved < unsaved, true
+	}
+	return false, false
+}
+
+// describePolicy returns the instructions for the changes to one policy.
+func (e Editor) describePolicy(plan *Plan, changes []Change) ([]string, error) {
+	byTarget := repeat.Group(changes, func(c Change) string { return c.Target.Name })
+	if bundled := changes[0].Policy; bundled.Bundled {
+		targets := repeat.Distinct(changes, func(c Change) string { return c.Target.Name })
+		name, text, err := e.Config.ExtendingPolicy(bundled, targets, blockChanges(byTarget[0]))
+		plan.NewPolicy = name
+		lead := fmt.Sprintf("Policy %s is bundled with mqhk and cannot be changed. Add this policy to the configuration, and use it instead:", bundled.Name)
+		return append([]string{lead}, indent(text)...), err
+	}
+	var lines []string
+	for _, onTarget := range byTarget {
+		policy, target := onTarget[0].Policy, onTarget[0].Target.Name
+		text, err := e.Config.TargetBlock(policy, target, blockChanges(onTarget))
+		if err != nil {
+			return nil, err
+		}
+		lead := fmt.Sprintf("Add this block inside policy %q (%s):", policy.Name, policy.At.File)
+		if policy.Target != "" {
+			lead = fmt.Sprintf("In policy %q (%s), replace the block for %s with this one:", policy.Name, policy.At.File, target)
+		}
+		lines = append(append(lines, lead), indent(text)...)
+	}
+	return lines, nil
+}
+
+func indent(text string) []string {
+	return strings.Split(finding.CodeIndent+strings.ReplaceAll(text, "\n", "\n"+finding.CodeIndent), "\n")
+}
+
+// blockChanges says where in the block of one target and policy each change is written.
+func blockChanges(changes []Change) []policies.Change {
+	var written []policies.Change
+	for _, c := range changes {
+		inTask := policies.Change{Task: c.Task.Name, Setting: c.Setting, Value: c.Value}
+		inBlock := policies.Change{Setting: c.Setting, Value: c.Value}
+		switch {
+		case c.AllTasks && c.Policy.SetsModePlan(c.Task):
+			written = append(written, inTask)
+		case c.AllTasks, c.Setting == "recovery_window" && isOnlyWindow(c):
+			written = append(written, inBlock)
+		default:
+			written = append(written, inTask)
+		}
+	}
+	return written
+}
+
+// isOnlyWindow reports whether the recovery_window of a target block has the effect of a change.
+func isOnlyWindow(c Change) bool {
+	isOther := func(t policies.Task) bool {
+		return t.Name != c.Task.Name && t.UsesStrategy() && t.Selects(c.Target)
+	}
+	return !slices.ContainsFunc(c.Policy.Tasks, isOther) && !c.Policy.BlockSets(c.Task, c.Setting)
+}
+
+// undoSentences say when to set each earlier value back.
+func undoSentences(changes []Change) []string {
+	var sentences []string
+	policyCount := len(repeat.Distinct(changes, func(c Change) string { return c.Policy.Name }))
+	temporary := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.Until == "" || c.Earlier == "" })
+	for _, group := range repeat.Group(temporary, func(c Change) string { return c.Until }) {
+		steps := repeat.Distinct(group, func(c Change) string {
+			_, name, isNested := strings.Cut(c.Setting, ".")
+			if !isNested {
+				name = c.Setting
+			}
+			if policyCount > 1 {
+				name += " in policy " + c.Policy.Name
+			}
+			return name + " back to " + c.Earlier
+		})
+		until := strings.Join(strings.Fields(group[0].Until), " ")
+		sentences = append(sentences, fmt.Sprintf("%s, set %s.", until, humanize.List(steps)))
+	}
+	return sentences
+}
+
+// Reported is a finding with the task that has reported it.
+type Reported struct {
+	*finding.Finding
+	Task string // POLICY/TASK
+}
+
+// Complete adds the instructions for their edits to the remedies of the findings of one target, or
+// replaces older instructions. A finding whose task is unknown stays as it is. sameLog is as in [Request].
+func (e Editor) Complete(target mq.Target, sameLog []string, findings []Reported) {
+	type key struct {
+		task string
+		edit finding.Edit
+	}
+	findings = slices.DeleteFunc(slices.Clone(findings), func(f Reported) bool { return f.Edit == finding.Edit{} })
+	var withBlock []Reported
+	for _, alike := range repeat.Group(findings, func(f Reported) key { return key{f.Task, f.Edit} }) {
+		edit := alike[0].Edit
+		plan, err := e.Plan(Request{Target: target, SameLog: sameLog, Task: alike[0].Task, Edits: []finding.Edit{edit}})
+		instructions := plan.Instructions
+		switch {
+		case errors.Is(err, ErrUnknownTask):
+			continue
+		case err != nil:
+			instructions = fmt.Sprintf("That edit is not possible yet: %v.", err)
+		case instructions == "":
+			instructions = fmt.Sprintf("That edit is already in the configuration. The next run on %s will use it.", target.Name)
+		default:
+			withBlock = append(withBlock, alike...)
+		}
+		for _, f := range alike {
+			*f.Finding = f.WithInstructions(instructions)
+		}
+	}
+	instructionsOf := func(f Reported) string {
+		_, instructions := f.SplitRemedy()
+		return instructions
+	}
+	if len(repeat.Distinct(withBlock, instructionsOf)) > 1 {
+		for _, f := range withBlock {
+			f.Remedy += fmt.Sprintf("\nA policy can have only one block for %s. If you follow another remedy too, merge the blocks.", target.Name)
+		}
+	}
+}

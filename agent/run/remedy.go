@@ -1,0 +1,84 @@
+package run
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"github.com/mqhk/mqhk/agent/internal/editor"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// completeRemedies gives the findings of all jobs their final remedies. A plugin knows neither the
+// policy nor its mode, so the advice about both is added here.
+func (r *runner) completeRemedies(ctx context.Context, results []result) {
+	var all []*result
+	for i := range results {
+		all = append(all, &results[i])
+	}
+	for _, ofTarget := range repeat.Group(all, func(res *result) string { return res.job.target.Name }) {
+		target := ofTarget[0].job.target
+		var withEdit []editor.Reported
+		for _, res := range ofTarget {
+			for i, f := range res.record.Findings { // some were added after planning
+				f = r.withModeRemedy(res.job, f).WithInstructions("").CompleteRemedy(target)
+				res.record.Findings[i] = f
+				if f.Edit != (finding.Edit{}) {
+					withEdit = append(withEdit, editor.Reported{Finding: &res.record.Findings[i], Task: res.job.name()})
+				}
+			}
+		}
+		if len(withEdit) > 0 {
+			r.Editor.Complete(target, r.instancesOf(ctx, target), withEdit)
+		}
+		r.addModeInstructions(ctx, ofTarget)
+	}
+}
+
+// withModeRemedy names the mode in a finding that only an apply would end for good. Media images
+// by hand, for example, would end the alarm while the log is never cleaned.
+func (r *runner) withModeRemedy(j job, f finding.Finding) finding.Finding {
+	switch {
+	case f.Severity == finding.Info || j.mayApply():
+		return f
+	case f.Code == finding.MediaPointNotMoving && len(r.Constraints(j.target)) == 0:
+		f = f.WithRemedy("Task %s is in mode plan, so mqhk neither records media images nor deletes log, and the disk will fill. "+
+			"If no other job cleans this log, make the edit below, and run `mqhk run --target {target} --apply`. See docs/guides/going-live.md.", j.name())
+	case f.Code == finding.BackupLate && !j.task.UsesStrategy():
+		f = f.WithRemedy("Task %s is in mode plan, so it takes no backups. If another job or policy takes them, check that. "+
+			"Otherwise make the edit below, and run `mqhk run --target {target} --apply`.", j.name())
+	default:
+		return f
+	}
+	return f.WithEdit(finding.Set("mode", string(policies.Apply)))
+}
+
+// addModeInstructions sets record.Target.ModeInstructions for one job of a target, if any in mode
+// plan has work.
+func (r *runner) addModeInstructions(ctx context.Context, results []*result) {
+	if r.Key != "" || r.Trigger != "" { // nobody reads the report of the daemon's run as it ends
+		return
+	}
+	for _, res := range results {
+		j := res.job
+		if j.mayApply() || !res.record.HasWork() {
+			continue
+		}
+		request := editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: []finding.Edit{j.modeEdit()}}
+		plan, err := r.Editor.Plan(request)
+		res.record.ModeInstructions = plan.Instructions
+		if err != nil {
+			res.record.ModeInstructions = fmt.Sprintf("That edit is not possible yet: %v.", err)
+		}
+		return
+	}
+}
+
+// instancesOf returns the value of [editor.Request.SameLog].
+func (r *runner) instancesOf(ctx context.Context, target mq.Target) []string {
+	ctx = context.WithoutCancel(ctx)
+	return slices.DeleteFunc(slices.Clone(r.SameLogs.Found(target.Name)), func(name string) bool { return r.LastWatch(ctx, name).Retired != nil })
+}
