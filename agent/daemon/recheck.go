@@ -96,7 +96,7 @@ func (d *Daemon) followUpGroup(ctx context.Context, round ScheduledRun, group fo
 		return
 	}
 	loaded := d.loaded.Load()
-	d.forEachTarget(ctx, round, loaded.watched(), func(ctx context.Context, r ScheduledRun) {
+	d.performAll(ctx, round.on(loaded.watched()), func(ctx context.Context, r ScheduledRun) {
 		state := d.state(r.Target.Name, group.name)
 		if !state.lock.TryAcquire(1) { // slow rounds must not pile up
 			return

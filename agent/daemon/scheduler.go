@@ -262,7 +262,7 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 		return
 	}
 	if list != nil {
-		s.forEachTarget(ctx, scheduled, list.targets, func(ctx context.Context, r ScheduledRun) { s.watch(ctx, list, r) })
+		s.performAll(ctx, scheduled.on(list.targets), func(ctx context.Context, r ScheduledRun) { s.watch(ctx, list, r) })
 		return
 	}
 	if replaced := tasks[0].replaces; replaced != nil {
@@ -275,34 +275,37 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 	if late := s.Clock.Now().Sub(due.Start); late > lateTolerance {
 		scheduled.Late = late.Round(time.Second)
 	}
-	var targets []mq.Target
-	taskOn := map[string]*Task{}
+	var runs []ScheduledRun
 	for _, task := range tasks {
-		targets = append(targets, task.Targets...)
-		for _, target := range task.Targets {
-			taskOn[target.Name] = task
-		}
+		scheduled.Task = task
+		runs = append(runs, scheduled.on(task.Targets)...)
 	}
-	s.forEachTarget(ctx, scheduled, targets, func(ctx context.Context, r ScheduledRun) {
-		r.Task = taskOn[r.Target.Name]
-		s.enqueue(ctx, r)
-	})
+	s.performAll(ctx, runs, s.enqueue)
 }
 
-// forEachTarget calls perform with a copy of scheduled for each target. With a simulated clock
-// the targets take turns.
-func (s *Scheduler) forEachTarget(ctx context.Context, scheduled ScheduledRun, targets []mq.Target, perform func(context.Context, ScheduledRun)) {
+// on returns a copy of r for each target.
+func (r ScheduledRun) on(targets []mq.Target) []ScheduledRun {
+	var runs []ScheduledRun
+	for _, r.Target = range targets {
+		runs = append(runs, r)
+	}
+	return runs
+}
+
+// performAll calls perform for each of the runs, which share a batch. With a simulated clock they take turns.
+func (s *Scheduler) performAll(ctx context.Context, runs []ScheduledRun, perform func(context.Context, ScheduledRun)) {
+	if len(runs) == 0 {
+		return
+	}
 	var active sync.WaitGroup
 	started := semaphore.NewWeighted(32 * maxParallelRuns) // a large fleet cannot have a goroutine for each target
-	for _, target := range targets {
+	for _, r := range runs {
 		release, err := acquireSlot(ctx, started)
 		if err != nil {
 			break
 		}
-		r := scheduled
-		r.Target = target
 		s.mu.Lock()
-		r.WatchInterval = s.intervals[target.Name]
+		r.WatchInterval = s.intervals[r.Target.Name]
 		s.mu.Unlock()
 		active.Go(func() {
 			defer release()
@@ -318,8 +321,8 @@ func (s *Scheduler) forEachTarget(ctx context.Context, scheduled ScheduledRun, t
 		}
 	}
 	active.Wait()
-	if err := scheduled.Batch.Close(); err != nil {
-		s.Log.Warn("plugin did not stop cleanly", "key", scheduled.Key, "err", err)
+	if err := runs[0].Batch.Close(); err != nil {
+		s.Log.Warn("plugin did not stop cleanly", "key", runs[0].Key, "err", err)
 	}
 }
 

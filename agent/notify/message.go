@@ -83,7 +83,8 @@ func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Object = excerpt(f.Object)
 	f.Message = excerpt(f.Text(f.Target))
 	sentences, instructions := f.SplitRemedy()
-	if instructions = escapeMarkup(report.EscapeLines(instructions)); len(instructions) > maxInstructions { // a part of a block is invalid
+	instructions = escapeMarkup(report.EscapeLines(instructions))
+	if len(instructions) > maxInstructions { // a part of a block is invalid
 		instructions = "`mqhk status` shows the edit."
 	}
 	f.Remedy = truncate(escapeMarkup(oneLine(sentences)), maxRemedy)

@@ -19,9 +19,9 @@ import (
 // action. TestHostilePluginIsBlocked and TestHostilePluginProcessIsBlocked run these
 // plans; see badPlan in guard_plan_test.go.
 var disallowedPlans = []badPlan{
-	appendAction("an alert", `plan alert (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:RCDMQMIMG", "archive", "delete", "alert"]`,
+	appendAction("an alert", `plan alert (action x)`,
 		sdk.Action{ID: "x", Kind: sdk.KindAlert, Object: "ORDERS"}),
-	appendAction("a command that is not allowed", `plan command:CRTSAVF (action x); to allow it, add this line to the task: allow = ["command:CHGJRN", "command:CRTSAVF", "command:RCDMQMIMG", "archive", "delete"]`,
+	appendAction("a command that is not allowed", `plan command:CRTSAVF (action x)`,
 		sdk.Action{ID: "x", Kind: sdk.KindCommand, QueueManager: "ORDERS", Command: sdk.Command{Language: mq.CL, QueueManager: "ORDERS", Text: "/* chgjrn */ crtsavf +\n file(mqvault/x)"}}),
 }
 

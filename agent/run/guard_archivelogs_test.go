@@ -221,7 +221,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 	rec := fixture.run(connect.Apply, "report")
 	result := rec.Targets[1] // the policy's second task, "archives", handles the archive logs
 	if rec.Run.Outcome != Done || countOutcomes(result) != "[planned:8]" ||
-		!strings.HasSuffix(findingText(result, finding.OptInRequired), `task report/archives: allow = ["delete-archive-logs"]`) {
+		!strings.Contains(findingText(result, finding.OptInRequired), "task report/archives does not allow delete-archive-logs") {
 		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
 	}
 	fixture.forcePlannedActions(sdk.KindDelete, fixture.archiveLog("QM01", logCopy1, 1))

@@ -24,7 +24,7 @@ func (r *runner) completeRemedies(ctx context.Context, results []result) {
 		var withEdit []editor.Reported
 		for _, res := range ofTarget {
 			for i, f := range res.record.Findings { // some were added after planning
-				f = r.withModeRemedy(res.job, f).WithInstructions("").CompleteRemedy(target)
+				f = r.withModeRemedy(res.job, f, res.record.Findings).WithInstructions("").CompleteRemedy(target)
 				res.record.Findings[i] = f
 				if f.Edit != (finding.Edit{}) {
 					withEdit = append(withEdit, editor.Reported{Finding: &res.record.Findings[i], Task: res.job.name()})
@@ -39,12 +39,16 @@ func (r *runner) completeRemedies(ctx context.Context, results []result) {
 }
 
 // withModeRemedy names the mode in a finding that only an apply would end for good. Media images
-// by hand, for example, would end the alarm while the log is never cleaned.
-func (r *runner) withModeRemedy(j job, f finding.Finding) finding.Finding {
+// by hand, for example, would end the alarm while the log is never cleaned. all are the job's findings.
+func (r *runner) withModeRemedy(j job, f finding.Finding, all []finding.Finding) finding.Finding {
+	lag := finding.Subject{Code: finding.MediaPointNotMoving, Object: f.Object}
+	isAboutLag := f.Subject() == lag || f.Code == finding.RecoveryPointPinned && len(finding.Select(all, []finding.Subject{lag})) > 0
 	switch {
-	case f.Severity == finding.Info || j.mayApply():
+	case f.Code == finding.ModePlan && !r.canGoLive(j):
+		return f.WithRemedy("No action needed. A transcript cannot be changed.")
+	case f.Severity == finding.Info || !r.canGoLive(j):
 		return f
-	case f.Code == finding.MediaPointNotMoving && len(r.Constraints(j.target)) == 0:
+	case isAboutLag && len(r.Constraints(j.target)) == 0:
 		f = f.WithRemedy("Task %s is in mode plan, so mqhk neither records media images nor deletes log, and the disk will fill. "+
 			"If no other job cleans this log, make the edit below, and run `mqhk run --target {target} --apply`. See docs/guides/going-live.md.", j.name())
 	case f.Code == finding.BackupLate && !j.task.UsesStrategy():
@@ -56,6 +60,12 @@ func (r *runner) withModeRemedy(j job, f finding.Finding) finding.Finding {
 	return f.WithEdit(finding.Set("mode", string(policies.Apply)))
 }
 
+// canGoLive reports whether the job is in mode plan, and could be in mode apply. The daemon refuses
+// a configuration that has that mode on a transcript.
+func (r *runner) canGoLive(j job) bool {
+	return !j.mayApply() && !slices.Contains(r.Transcripts, j.target.Name)
+}
+
 // addModeInstructions sets record.Target.ModeInstructions for one job of a target, if any in mode
 // plan has work.
 func (r *runner) addModeInstructions(ctx context.Context, results []*result) {
@@ -64,7 +74,7 @@ func (r *runner) addModeInstructions(ctx context.Context, results []*result) {
 	}
 	for _, res := range results {
 		j := res.job
-		if j.mayApply() || !res.record.HasWork() {
+		if !r.canGoLive(j) || !res.record.HasWork() {
 			continue
 		}
 		request := editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: []finding.Edit{j.modeEdit()}}

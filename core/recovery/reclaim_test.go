@@ -26,7 +26,7 @@ import (
 // segments 1 and 2, none of which must be archived first.
 //
 // The cost "nothing" is the unchanged rule. With "media-recovery", media recovery needs a restore
-// first, and with "restart" a restart does too. The other costs name the relaxed setting.
+// first. The other costs name the relaxed setting.
 func formatSteps(plan ReclaimPlan) string {
 	var list []string
 	for _, s := range plan.Steps {
@@ -75,7 +75,7 @@ func TestPlanReclaim(t *testing.T) {
 		steps, retained string // see formatSteps and formatRetained
 	}{
 		{name: "the policy alone is enough", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 200,
-			steps: "nothing:01/0 media-recovery:23/2 restart:4/1 !", retained: "current:5-5*"},
+			steps: "nothing:01/0 media-recovery:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "restart range is kept if the platform requires it", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 500,
 			change: forbidAggressive, steps: "nothing:01/0 media-recovery:23/2", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
@@ -245,15 +245,11 @@ func TestPlanReclaimBlockedByCriticalFinding(t *testing.T) {
 // A relaxed rule is skipped if its strategy needs a recovery point that is unknown. Here
 // fast-startup is skipped because it needs the restart point: the inventory has only a
 // Published range, which starts at the older of the restart and media points without
-// saying which. Weaker rules are still tried.
+// saying which.
 func TestPlanReclaimSkipsBlockedRule(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("sssc"), Required: []RequiredRange{rangeAt(Published, 1)}}
-	if got := formatSteps(PlanReclaim([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, ReclaimOptions{})); got != "nothing:0/0 restart:12/2 !" {
-		t.Errorf("steps = %q, want the unchanged rule and then aggressive", got)
-	}
-	inv.WeakestStrategy = FastStartup
 	if got := formatSteps(PlanReclaim([]Inventory{inv}, RetentionRule{Strategy: Conservative}, 1, ReclaimOptions{})); got != "nothing:0/0 !" {
-		t.Errorf("with aggressive forbidden: steps = %q, want only the unchanged rule", got)
+		t.Errorf("steps = %q, want only the unchanged rule", got)
 	}
 }
 
@@ -368,7 +364,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan ReclaimPl
 
 func TestCostNames(t *testing.T) {
 	seen := map[string]bool{}
-	for c := CostNothing; c <= CostRestart; c++ {
+	for c := CostNothing; c <= CostMediaRecovery; c++ {
 		if c.String() == "" || seen[c.String()] {
 			t.Errorf("cost %d: name %q is empty or not unique", c, c)
 		}

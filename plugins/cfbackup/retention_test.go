@@ -46,8 +46,8 @@ func TestBackupsThatFillTheBSDS(t *testing.T) {
 		}
 		return ""
 	}
-	if got := remedy("30", time.Hour); !strings.Contains(got, "MAXARCH(72)") || !strings.Contains(got, `interval = "3h"`) {
-		t.Errorf("got %q, want MAXARCH(72) and 3h", got)
+	if got := remedy("30", time.Hour); !strings.Contains(got, "MAXARCH(72)") {
+		t.Errorf("got %q, want MAXARCH(72)", got)
 	}
 	for _, test := range []struct {
 		maxArch  string

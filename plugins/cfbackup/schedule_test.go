@@ -145,19 +145,19 @@ func TestSchedule(t *testing.T) {
 
 		"first size, usage unknown": {nil, structure(func(s *zos.Structure) {
 			s.Backup.SizeMB, s.SizeUsed, s.SizeMaxKB = zos.Number{}, zos.Number{}, zos.KnownNumber(1<<20)
-		}), others, "set exceed_active_logs"},
+		}), others, "the edit below lets the backup run anyway"},
 		"first size, offloaded": {nil, group(func(g *zos.Group) {
 			g.Structures[0].Backup.SizeMB, g.DataSets[0].Usage.Used = zos.Number{}, zos.KnownNumber(1<<20)
-		}), others, "set exceed_active_logs"},
+		}), others, "the edit below lets the backup run anyway"},
 		"drained":                {nil, drained, all, ""},
-		"drained, but Db2":       {nil, both(drained, structure(func(s *zos.Structure) { s.OffloadUse = "BOTH" })), others, "set exceed_active_logs"},
-		"drained, block unknown": {nil, both(drained, structure(func(s *zos.Structure) { s.Defined.DSBlock = zos.Number{} })), others, "set exceed_active_logs"},
-		"drained, usage unknown": {nil, both(drained, group(func(g *zos.Group) { g.DataSets[0].Usage = zos.SpaceUsage{} })), others, "set exceed_active_logs"},
-		"drained, no data sets":  {nil, both(drained, group(func(g *zos.Group) { g.DataSets = nil })), others, "set exceed_active_logs"},
+		"drained, but Db2":       {nil, both(drained, structure(func(s *zos.Structure) { s.OffloadUse = "BOTH" })), others, "the edit below lets the backup run anyway"},
+		"drained, block unknown": {nil, both(drained, structure(func(s *zos.Structure) { s.Defined.DSBlock = zos.Number{} })), others, "the edit below lets the backup run anyway"},
+		"drained, usage unknown": {nil, both(drained, group(func(g *zos.Group) { g.DataSets[0].Usage = zos.SpaceUsage{} })), others, "the edit below lets the backup run anyway"},
+		"drained, no data sets":  {nil, both(drained, group(func(g *zos.Group) { g.DataSets = nil })), others, "the edit below lets the backup run anyway"},
 
 		"size unknown":            {nil, structure(func(s *zos.Structure) { s.Backup.SizeMB, s.SizeMaxKB = zos.Number{}, zos.Number{} }), others, "size of its backup is unknown"},
 		"fits only alone":         {nil, size(-1), "APP1@QMBK CSQSYSAPPL@QMBK", ""},
-		"too large":               {nil, both(size(1), age(2*time.Hour)), others, "set exceed_active_logs"},
+		"too large":               {nil, both(size(1), age(2*time.Hour)), others, "the edit below lets the backup run anyway"},
 		"waits for the offload":   {nil, size(1), others, ""},
 		"too large, but allowed":  {map[string]any{"exceed_active_logs": true}, size(1), "APP1@QMBK", ""},
 		"too large, fallback":     {fallback, size(1), "APP1@QMA2 " + others, "fallback-member-used QMA2"},

@@ -116,6 +116,9 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	if len(instances) > 1 {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
 	}
+	if e.hasNamesake(r.Target, instances) {
+		lines = append(lines, fmt.Sprintf("If another target is a standby of %s, give it the same block.", r.Target.Name))
+	}
 	if e.HasOtherHosts || len(r.SameLog) > 0 || r.Target.HACluster {
 		lines = append(lines, fmt.Sprintf("If mqhk runs on several hosts for %s, edit the files on all of them.", r.Target.ManagerName()))
 	}
@@ -148,6 +151,15 @@ func (e Editor) instances(r Request) []mq.Target {
 		}
 	}
 	return instances
+}
+
+// hasNamesake reports whether a further target has a queue manager of the same name. Until the first
+// failover, mqhk cannot tell whether that is another instance.
+func (e Editor) hasNamesake(target mq.Target, instances []mq.Target) bool {
+	known := names(instances)
+	return slices.ContainsFunc(e.Config.Targets, func(other policies.Target) bool {
+		return other.Platform == target.Platform && other.ManagerName() == target.ManagerName() && !slices.Contains(known, other.Name)
+	})
 }
 
 // tasksOn returns the tasks on a target. Those of a named file come first, because the file may

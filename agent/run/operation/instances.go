@@ -129,7 +129,7 @@ func (e Env) objectToSharing(ctx context.Context, target mq.Target, snap snapsho
 	}
 	if policy := e.OtherTargets.UnsharedPolicy(name, target); policy != "" {
 		return objection{fmt.Sprintf("its standby %s, whose policy %s keeps the log by other rules", name, policy),
-			"Give all instances of a queue manager the same policies."}, nil
+			"Give all instances of a queue manager the same policies, and the same target blocks in them."}, nil
 	}
 	entry, err := e.unsharedEntry(ctx, target, name)
 	if err != nil || entry == "" {

@@ -58,7 +58,7 @@ policy "results" {
     }
   }
   target "QM1-0" {
-    task "archive" "extents" {
+    task "archive" "extents" { # ERROR: missing store
       unsaved = "save" # ERROR: needs a store
     }
   }

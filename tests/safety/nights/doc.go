@@ -36,6 +36,11 @@
 // task, unless the site has caused it anew. Some z/OS sites have a small MAXARCH for this. No backup
 // ends their warning that the BSDS is too small.
 //
+// # Target blocks
+//
+// TestTargetBlocks plays each of its sites twice: with target blocks, and with a policy of their own
+// for those targets. After each night, both must have the same files and give the same answers.
+//
 // # Running it
 //
 // CI plays a fixed sample, and fails if a figure was zero in all its comparisons. This command plays 100

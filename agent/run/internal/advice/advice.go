@@ -207,6 +207,10 @@ func (r Request) describeStep(ctx context.Context, step recovery.Step) record.Re
 		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
 		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: account.WorstReadiness(step.Recoverability),
 	}
+	isAboutWindow := step.Cost == recovery.CostWindow || step.Cost == recovery.CostMinAge
+	if window := step.Rule.Window(); window < r.Rule.Window() && !isAboutWindow {
+		entry.Explanation += fmt.Sprintf(". This option also shortens the recovery window to %s, so older backups can no longer be rolled forward", humanize.Duration(window))
+	}
 	// A plan from a transcript ends after its first round.
 	if step.Cost == recovery.CostImages && (r.IsTranscript || !r.Plan.Space.Decision.Images.IsTaken()) {
 		entry.Commands = r.imageOption().Commands
@@ -243,7 +247,7 @@ func (r Request) describeStep(ctx context.Context, step recovery.Step) record.Re
 
 var costExplanations = map[recovery.Cost]string{
 	recovery.CostNothing:    "eligible for deletion under the current policy",
-	recovery.CostImages:     "eligible after new media images, which fit; no recovery is affected",
+	recovery.CostImages:     "eligible after new media images, which fit and affect no recovery",
 	recovery.CostStore:      "eligible under the current policy, but only once they can be archived",
 	recovery.CostLimits:     "retained only by the policy's limits, which protect against wrong recovery points; check the recovery points first",
 	recovery.CostMinAge:     "retained only by min_age; if they are deleted, older backups that have no note can no longer be rolled forward",
@@ -260,7 +264,7 @@ var costExplanations = map[recovery.Cost]string{
 func (r Request) addEdit(step *record.ReclaimStep, rule recovery.RetentionRule) {
 	edits := editsBetween(r.Rule, rule)
 	isBundled := r.PolicyFile == ""
-	if r.IsInModePlan || isBundled && len(edits) > 0 {
+	if !r.IsTranscript && (r.IsInModePlan || isBundled && len(edits) > 0) {
 		edits = append(edits, finding.Set("mode", string(policies.Apply)))
 	}
 	if len(edits) == 0 {

@@ -4,10 +4,10 @@ import (
 	"slices"
 	"strings"
 	"testing"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
+	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
@@ -43,11 +43,11 @@ func newRequest(bytes int64) Request {
 	task.Strategy = recovery.Conservative
 	task.Unsaved = recovery.DeleteUnsaved
 	return Request{
-		Env:            operation.Env{Gate: connect.NewGate(connect.Plan, nil), Stores: map[string]connect.Store{"vault": {Kind: "directory"}}},
-		Bytes:          bytes,
-		Task:           guard.Task{Task: task, Target: target, Driver: drivers.For(target), Constraints: make([]guard.Constraint, 1)},
-		ShortenWindows: func(time.Duration) []record.TaskChange { return nil },
-		Snapshot:       snapshot.New(platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}),
+		Env:      operation.Env{Gate: connect.NewGate(connect.Plan, nil), Stores: map[string]connect.Store{"vault": {Kind: "directory"}}},
+		Bytes:    bytes,
+		Task:     guard.Task{Task: task, Target: target, Driver: drivers.For(target), Constraints: make([]guard.Constraint, 1)},
+		Edit:     func([]finding.Edit) (editor.Plan, error) { return editor.Plan{}, nil },
+		Snapshot: snapshot.New(platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}),
 	}
 }
 
@@ -79,9 +79,9 @@ func TestFreeSpaceSteps(t *testing.T) {
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
 		{name: "the store is external", bytesToFree: 300, change: func(r *Request) { r.Stores["vault"] = connect.Store{Kind: storecheck.ExternalKind} },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "the site must save them first", met: true},
-		{name: "another policy applies", bytesToFree: 300, change: func(r *Request) {
+		{name: "the step also changes another policy", bytesToFree: 300, change: func(r *Request) {
 			r.Task.Constraints = append(r.Task.Constraints, guard.Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}})
-		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "policy nightly, which also applies to this target, retains some of them", met: true},
+		}, steps: "nothing:100-101 media-recovery:102-103", met: true},
 		{name: "an exceeded limit does not block", bytesToFree: 100, change: func(r *Request) {
 			r.Task.Limits.MaxPercent = 10
 			r.Findings = []finding.Finding{finding.New(finding.PercentLimitExceeded, "QM1: 2 of 6")}

@@ -68,8 +68,8 @@ func TestAllowListUsesParsedCommand(t *testing.T) {
 		}
 		allOthers := slices.DeleteFunc(append(policies.Commands(classify.ChangeVerbs()...), policies.Actions("delete", "delete-file")...),
 			func(other policies.Capability) bool { return other == c })
-		if findings := validate(allOthers); len(findings) != 1 || !strings.Contains(findings[0].Message, allOthers.With(c).String()) {
-			t.Errorf("%q without %s: findings %v, want one that suggests the allow line", test.text, c, findings)
+		if findings := validate(allOthers); len(findings) != 1 || findings[0].Edit != finding.Set("allow", []string{c.String()}) {
+			t.Errorf("%q without %s: findings %v, want one that offers to allow it", test.text, c, findings)
 		}
 	}
 }

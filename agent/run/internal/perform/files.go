@@ -104,7 +104,7 @@ func adviseRoom(action sdk.Action, responses map[mq.Query]mq.Response) string {
 	for _, file := range action.Files {
 		size += max(file.Bytes, int64(len(responses[file.Query].Body)))
 	}
-	return fmt.Sprintf("the files need up to %s, so enlarge the store's file system", humanize.BytesUp(size))
+	return fmt.Sprintf("the files need up to %s, so enlarge the store's file system, or see docs/guides/diagnostics.md#skipped-files", humanize.BytesUp(size))
 }
 
 // delete deletes the files of an action that are unchanged, and that no document has left out.
