@@ -206,8 +206,9 @@ func TestInvariantsNameSystemTests(t *testing.T) {
 	}
 }
 
+// A version that is not released has no date yet, and does not count.
 func TestVersionIsTheNewestInTheChangelog(t *testing.T) {
-	newest := regexp.MustCompile(`(?m)^## (\d\S*)`).FindStringSubmatch(readRepositoryFile(t, "CHANGELOG.md"))
+	newest := regexp.MustCompile(`(?m)^## (\d\S*) - \d`).FindStringSubmatch(readRepositoryFile(t, "CHANGELOG.md"))
 	var output strings.Builder
 	harness.Execute([]string{"version"}, &output, &output)
 	if newest == nil || !strings.HasPrefix(output.String(), "mqhk "+newest[1]+" ") {
