@@ -103,19 +103,22 @@ func TestDiskFullPageIBMi(t *testing.T) {
 		"no save": func(r *pageRunner) {
 			r.setIBMiPolicy("fast-startup", "apply")
 			r.run("mqhk run --apply # exit 3: store-unusable")
-			r.setIBMiPolicy("fast-startup", "plan")
+			r.addTargetBlock("### Delete without a save")
 			r.runSection("### Delete without a save", nil)
 		},
 		"another ASP": func(r *pageRunner) {
 			r.run("mqhk sim fault ORDERS asp 250") // the simulator has one ASP; this is room for one save file
+			r.addTargetBlock("### Archive through another ASP")
 			r.runSection("### Archive through another ASP", nil)
+			r.replaceInPolicy(`"fast-startup"`, `"conservative"`)
 			r.run("mqhk plan # exit 3: restore-required")
 			r.runSection("### Resume journaling", nil)
 		},
 		"transcript": func(r *pageRunner) {
-			r.writeStepFile("emergency.hcl", fileBlock.FindStringSubmatch(r.section("### Delete without a save"))[2])
+			r.addTargetBlock("### Delete without a save")
 			r.run("mqhk target record -o orders.mqt")
 			r.runSection("### Without a connection", nil)
+			r.run("! grep ^RCDMQMIMG delete.cl") // images would need space
 			r.run("mqhk sim cl ORDERS --file delete.cl")
 		},
 		"ended": func(r *pageRunner) {
@@ -153,19 +156,24 @@ func TestDiskFullPageIBMiWindow(t *testing.T) {
 	)
 	setPolicy := func(r *pageRunner, mode, window string) {
 		r.setIBMiPolicy("conservative", mode)
-		r.writeStepFile("mqhk.d/policy.hcl", strings.TrimSuffix(r.run("cat mqhk.d/policy.hcl"), "}\n")+"recovery_window = \""+window+"\"\n}\n")
+		r.addToPolicy("recovery_window = \"" + window + "\"\n")
 	}
 	hasFirstReceiver := func(r *pageRunner) bool { return r.run("find estate -name 'AMQA000000*'") != "" }
 	// shortening returns steps that free nothing until they are repeated with a shorter window.
 	shortening := func(mode string, follow func(*pageRunner)) func(*pageRunner) string {
 		return func(r *pageRunner) string {
 			setPolicy(r, mode, "14d")
+			if mode == "apply" {
+				r.addToPolicy("target \"ORDERS\" {\n}\n")
+			} else {
+				r.addTargetBlock("### Delete without a save")
+			}
 			follow(r)
 			if !hasFirstReceiver(r) {
 				r.t.Fatal("a receiver inside the window was deleted")
 			}
-			r.run(`mqhk plan --need 100KiB | grep 'First set recovery_window = "2d"'`)
-			setPolicy(r, mode, "2d")
+			r.run(`mqhk plan --need 100KiB | grep 'recovery_window = "2d"'`)
+			r.replaceInPolicy(`target "ORDERS" {`, "target \"ORDERS\" {\nrecovery_window = \"2d\"\n")
 			r.run("mqhk run # exit 3: log-full")
 			follow(r)
 			return "day3"
@@ -176,7 +184,6 @@ func TestDiskFullPageIBMiWindow(t *testing.T) {
 		"tape":    shortening("apply", func(r *pageRunner) { r.run("mqhk run --target ORDERS --apply # exit 3: log-full") }),
 		"no save": shortening("plan", func(r *pageRunner) { r.runSection("### Delete without a save", nil) }),
 		"transcript": shortening("plan", func(r *pageRunner) {
-			r.writeStepFile("emergency.hcl", fileBlock.FindStringSubmatch(r.section("### Delete without a save"))[2])
 			r.run("mqhk target record > orders.mqt")
 			r.runSection("### Without a connection", nil)
 			r.run("! grep -q ^DLTJRNRCV delete.cl || mqhk sim cl ORDERS --file delete.cl")
@@ -185,6 +192,7 @@ func TestDiskFullPageIBMiWindow(t *testing.T) {
 			setPolicy(r, "plan", "14d")
 			r.runCL("SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(TAP01) OBJTYPE(*JRNRCV)") // a tape is no copy for the window
 			r.run("mqhk sim fault ORDERS asp 500")
+			r.addTargetBlock("### Archive through another ASP")
 			r.runSection("### Archive through another ASP", nil)
 			return "day1"
 		},

@@ -129,10 +129,12 @@ func (s *exampleSite) addTargets() {
 		return
 	}
 	s.run("sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
-	if strings.Contains(s.example, "QMTEST") {
-		s.run("sim init QMTEST --platform multiplatforms --pages 64 --configure")
+	for _, name := range []string{"QMTEST", "BUSY", "NEW1"} {
+		if strings.Contains(s.example, name) {
+			s.run("sim init " + name + " --platform multiplatforms --pages 64 --configure")
+		}
 	}
-	if strings.Contains(s.example, `"ibmi/`) {
+	if strings.Contains(s.example, `"ibmi/`) || strings.Contains(s.example, `target "ORDERS"`) {
 		s.run("sim init ORDERS --platform ibmi --configure")
 	}
 	if strings.Contains(s.example, `policy "group"`) || strings.Contains(s.example, `policy "structures"`) {

@@ -169,7 +169,31 @@ policy "nightly" {
 // turnImagesOff edits the policy of emergencyConfig.
 func (r *pageRunner) turnImagesOff() {
 	r.t.Helper()
-	r.writeStepFile("mqhk.d/policy.hcl", strings.TrimSuffix(r.run("cat mqhk.d/policy.hcl"), "}\n")+harness.NoImages+"}\n")
+	r.addToPolicy(harness.NoImages)
+}
+
+// addToPolicy adds lines at the end of the policy of emergencyConfig.
+func (r *pageRunner) addToPolicy(lines string) {
+	r.t.Helper()
+	r.writeStepFile("mqhk.d/policy.hcl", strings.TrimSuffix(r.run("cat mqhk.d/policy.hcl"), "}\n")+lines+"}\n")
+}
+
+func (r *pageRunner) replaceInPolicy(from, to string) {
+	r.t.Helper()
+	r.writeStepFile("mqhk.d/policy.hcl", strings.ReplaceAll(r.run("cat mqhk.d/policy.hcl"), from, to))
+}
+
+// lastTargetBlock matches an example whose policy ends with a target block. Group 1 is that block.
+var lastTargetBlock = regexp.MustCompile("(?ms)^( *target \".*?)^ *}\n *```$")
+
+// addTargetBlock copies the target block of a section's first example into the policy of emergencyConfig.
+func (r *pageRunner) addTargetBlock(heading string) {
+	r.t.Helper()
+	match := lastTargetBlock.FindStringSubmatch(r.section(heading))
+	if match == nil {
+		r.t.Fatalf("section %q has no target block", heading)
+	}
+	r.addToPolicy(match[1])
 }
 
 // newEmergencyRunner returns a runner with the simulated queue manager QM1, which has a
@@ -192,8 +216,8 @@ func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
 func TestDiskFullPage(t *testing.T) {
 	testrun.Integration(t)
 	const (
-		archive = "mqhk run --policy fast-startup --target QM1 --apply"
-		images  = "rcdmqimg -m QM1 -l -t all '*'"
+		apply  = "mqhk run --target QM1 --apply"
+		images = "rcdmqimg -m QM1 -l -t all '*'"
 	)
 	runner := newEmergencyRunner(t, "disk-full.md", "--file-system 5MiB")
 	runner.run("mqhk sim advance 2h")
@@ -205,13 +229,17 @@ func TestDiskFullPage(t *testing.T) {
 	runner.run("mqhk status --fail-on warning # exit 3: disk-filling")
 	runner.run("mqhk plan --policy fast-startup # exit 3: other-policy-keeps")
 
+	applies := 0
 	runner.beforeCommand = map[string]func(){
-		archive: func() {
-			runner.writeStepFile("mqhk.d/policy.hcl", strings.Replace(emergencyConfig, `"apply"`, `"plan"`, 1))
+		apply: func() {
+			applies++
+			if applies == 2 { // step 4
+				runner.addTargetBlock("## Free space")
+			}
 		},
 		images: func() {
+			runner.replaceInPolicy(`"fast-startup"`, `"conservative"`)
 			runner.run("mqhk plan # exit 3: restore-required")
-			runner.writeStepFile("mqhk.d/policy.hcl", emergencyConfig)
 		},
 	}
 	runner.runSteps()

@@ -82,6 +82,8 @@ Your scripts and Prometheus alerts can match on the code. [CHANGELOG.md](../../C
 
 The severity says only how urgently you must act. Whether a finding blocks deletion is a separate property. This page gives the usual severity of each code, and says whether the code usually blocks deletion. If your report differs from this page, follow the report: it also has the remedy for your case.
 
+If a remedy mentions "the edit below", your report has [a ` + "`target`" + ` block](../guides/policies.md#make-an-edit-that-mqhk-prints) with the exact change. This page names only the setting.
+
 In the commands on this page, QM stands for your target or queue manager, and NAME for the object that the finding names. The codes of a third-party plugin are in the documentation of that plugin.
 `
 
@@ -104,6 +106,12 @@ func TestReferenceFindings(t *testing.T) {
 			effect += "; blocks deletion"
 		}
 		fmt.Fprintf(&page, "\n## %s\n\n**%s.** %s\n\n**What to do:** %s\n", entry.Code, effect, markdownText(entry.Meaning), markdownText(exampleRemedy(entry.Remedy, "")))
+		if entry.WithoutWindow != "" {
+			fmt.Fprintf(&page, "\n**Without a recovery window:** %s\n", markdownText(exampleRemedy(entry.WithoutWindow, "")))
+		}
+		if edit := describeEdit(t, entry); edit != "" {
+			fmt.Fprintf(&page, "\n**The edit:** %s\n", edit)
+		}
 		advice := map[mq.Platform]string{mq.IBMi: entry.IBMi, mq.Multiplatforms: entry.Multiplatforms, mq.ZOS: entry.ZOS}
 		for _, platform := range []mq.Platform{mq.IBMi, mq.Multiplatforms, mq.ZOS} {
 			if advice[platform] != "" {
@@ -112,6 +120,29 @@ func TestReferenceFindings(t *testing.T) {
 		}
 	}
 	checkReferencePage(t, "findings.md", "Findings", "the catalog in core/finding", page.String())
+}
+
+// variableEdits describe the edits that are not in the catalog, because they depend on the task.
+var variableEdits = map[finding.Code]string{
+	finding.OptInRequired: "Add the missing actions to `allow`, for this target only.",
+	finding.ModePlan:      "Set `mode` to `\"apply\"`, for this target only.",
+}
+
+// describeEdit returns "" if the remedy of the entry has no edit.
+func describeEdit(t *testing.T, entry finding.Entry) string {
+	t.Helper()
+	edit := entry.Edit
+	if edit == (finding.Edit{}) {
+		if strings.Contains(entry.Remedy, "edit below") && variableEdits[entry.Code] == "" {
+			t.Errorf("the remedy of %s mentions an edit; describe it in variableEdits", entry.Code)
+		}
+		return variableEdits[entry.Code]
+	}
+	text := fmt.Sprintf("Set `%s` to `%s`, for this target only.", edit.Setting, edit.Value)
+	if edit.Until != "" {
+		text += " " + markdownText(edit.Until) + ", set the earlier value back."
+	}
+	return text
 }
 
 func exampleRemedy(remedy string, platform mq.Platform) string {

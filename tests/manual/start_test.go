@@ -155,7 +155,7 @@ func TestGoingLivePage(t *testing.T) {
 	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
 	runner.beforeCommand = map[string]func(){
 		"mqhk run --plan tonight.plan --apply": func() { checkOldest("S0000100") },
-		"mqhk policy show nightly": func() {
+		"mqhk policy show nightly --target QM1": func() {
 			checkOldest("S0000108")
 			runner.run("mqhk run --plan tonight.plan --apply # exit 1: already")
 			runner.run("mqhk run --apply") // the next night
