@@ -72,7 +72,7 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 		d.addParagraph(styled(toneError, "Prerequisite not met: "+missing))
 	}
 	if len(step.Prerequisites) > 0 {
-		d.addParagraph(plain("Once that is corrected, look at the options again."))
+		d.addParagraph(plain("Once that is corrected, look at the options again. See docs/disk-full.md."))
 		return
 	}
 	d.addInstructions(step.Edit)
