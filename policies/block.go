@@ -20,6 +20,7 @@ type block struct {
 	at       Position // of the header
 	args     map[string]setting
 	blocks   []*block
+	body     string // as written; only of a target block
 	// inherited is set for a block of a bundled policy that the extending policy does not
 	// mention.
 	inherited bool
@@ -36,6 +37,10 @@ func (r *reader) open(raw *hclsyntax.Block) *block {
 		header.End = label.End
 	}
 	b.at = r.source.pos(header)
+	if b.Name == "target" {
+		at := r.source.pos(raw.Body.Range())
+		b.body = string(r.source.text[at.from:at.to])
+	}
 	if len(b.labels) != len(strings.Fields(b.Labels)) {
 		r.diags.add(b.at, "wrong number of labels", "write %s { ... }", strings.TrimSpace(b.Name+" "+b.Labels))
 		return nil

@@ -187,6 +187,19 @@ func (p Policy) BlockSets(t Task, argument string) bool {
 	return task != nil && task.has(argument)
 }
 
+// BlockHasComments reports whether the target block of p may have comments, which [Configuration.TargetBlock] omits.
+func (p Policy) BlockHasComments() bool {
+	return p.targetBlock != nil && commentStart.MatchString(p.targetBlock.body)
+}
+
+var commentStart = lazyregexp.New(`(?:^|\s)(?:#|//|/\*)`)
+
+// CanLabelBlock reports whether a target block with this label would be free of errors.
+func (c *Configuration) CanLabelBlock(label string) bool {
+	p := Policy{Target: label, targetBlock: &block{labelsAt: []Position{{}}}}
+	return c.checkTargetLabel(p).err() == nil
+}
+
 // SetsModePlan reports whether a task stays in mode plan if its policy or target block sets apply.
 func (p Policy) SetsModePlan(t Task) bool {
 	written := p.written.find("task", t.Plugin, t.Name)

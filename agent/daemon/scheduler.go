@@ -286,7 +286,8 @@ func (s *Scheduler) Fire(ctx context.Context, due schedule.Due) {
 // on returns a copy of r for each target.
 func (r ScheduledRun) on(targets []mq.Target) []ScheduledRun {
 	var runs []ScheduledRun
-	for _, r.Target = range targets {
+	for _, target := range targets {
+		r.Target = target
 		runs = append(runs, r)
 	}
 	return runs

@@ -205,7 +205,11 @@ func groupProblems(targets ...target) (problems []problem) {
 		sentences, instructions := p.remedies[0].SplitRemedy()
 		p.Remedy = sentences
 		p.Instructions = finding.Paragraphs(instructions)
-		if len(p.remedies) > 1 {
+		switch {
+		case len(p.remedies) == 1:
+		case instructions != "": // a block may have further settings of its target
+			p.Remedy += " Do not copy this edit to another target: a report with --target has the edit for each."
+		default:
 			p.Remedy += " Do likewise for the others."
 		}
 		for _, same := range repeat.Group(alike, func(f located) string { return f.Message }) {

@@ -53,6 +53,6 @@ func (j job) modePlanFinding() finding.Finding {
 // edit is for all tasks.
 func (j job) modeEdit() finding.Edit {
 	edit := finding.Set("mode", string(policies.Apply))
-	edit.AllTasks = !slices.ContainsFunc(j.policy.Tasks, func(t policies.Task) bool { return t.Matches(j.target) && MayApply(j.policy, t) })
+	edit.AllTasks = !slices.ContainsFunc(j.policy.Tasks, func(t policies.Task) bool { return t.Matches(j.target) && j.policy.ModeOf(t) == policies.Apply })
 	return edit
 }

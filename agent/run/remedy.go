@@ -49,15 +49,15 @@ func (r *runner) withModeRemedy(j job, f finding.Finding, all []finding.Finding)
 	case f.Severity == finding.Info || !r.canGoLive(j):
 		return f
 	case isAboutLag && len(r.Constraints(j.target)) == 0:
-		f = f.WithRemedy("Task %s is in mode plan, so mqhk neither records media images nor deletes log, and the disk will fill. "+
-			"If no other job cleans this log, make the edit below, and run `mqhk run --target {target} --apply`. See docs/guides/going-live.md.", j.name())
+		return f.WithRemedy("Task %s is in mode plan, so mqhk neither records media images nor deletes log, and the disk will fill. "+
+			"If no other job cleans this log, make the edit below, and run `mqhk run --target {target} --apply`. See docs/guides/going-live.md.", j.name()).
+			WithEdit(j.modeEdit())
 	case f.Code == finding.BackupLate && !j.task.UsesStrategy():
-		f = f.WithRemedy("Task %s is in mode plan, so it takes no backups. If another job or policy takes them, check that. "+
-			"Otherwise make the edit below, and run `mqhk run --target {target} --apply`.", j.name())
-	default:
-		return f
+		return f.WithRemedy("Task %s is in mode plan, so it takes no backups. If another job or policy takes them, check that. "+
+			"Otherwise make the edit below, and run `mqhk run --target {target} --apply`.", j.name()).
+			WithEdit(finding.Set("mode", string(policies.Apply))) // not for the task that deletes archive logs
 	}
-	return f.WithEdit(finding.Set("mode", string(policies.Apply)))
+	return f
 }
 
 // canGoLive reports whether the job is in mode plan, and could be in mode apply. The daemon refuses

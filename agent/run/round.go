@@ -75,6 +75,7 @@ func (j job) completeFindings(lists ...[]finding.Finding) []finding.Finding {
 	var unique []finding.Finding
 	for _, f := range findings {
 		f = f.Relabel(j.target).CompleteRemedy(j.target)
+		f.Edit.AllTasks = false // a plugin advises only on its own task
 		if !slices.Contains(unique, f) {
 			unique = append(unique, f)
 		}
@@ -104,6 +105,7 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 		Bytes:        r.BytesToFree,
 		Task:         j.guarded(),
 		Rule:         j.ruleOfAllTasks(),
+		ModeEdit:     j.modeEdit(),
 		IsInModePlan: !j.mayApply(),
 		Plan:         checked.Plan,
 		Snapshot:     p.Snapshot,
@@ -111,6 +113,9 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 		IsBlocked:    checked.IsBlocked(),
 		CanArchive:   p.canArchive && !finding.Has(slices.Concat(checked.Plan.Findings, p.storeRoomFindings), finding.StoreUnusable),
 		IsTranscript: slices.Contains(r.Transcripts, j.target.Name),
+	}
+	if len(r.Constraints(j.target)) > 0 { // the site relies on another policy
+		request.ModeEdit = finding.Set("mode", string(policies.Apply)).Temporary("When the disk has room again")
 	}
 	request.Edit = func(edits []finding.Edit) (editor.Plan, error) {
 		return r.Editor.Plan(editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: edits, OnlyRelax: true})

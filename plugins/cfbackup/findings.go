@@ -100,11 +100,8 @@ func (pl *planner) backupFindings(plan structurePlan) []finding.Finding {
 		found = append(found, pl.newFinding(finding.BackupStuck, plan.Name, "%s", plan.reason))
 	case blocked:
 		f := pl.newFinding(finding.BackupBlocked, plan.Name, "%s", plan.reason)
-		if plan.remedy != "" {
-			f.Remedy = plan.remedy
-		}
-		if strings.HasSuffix(plan.remedy, exceedRemedy) {
-			f.Edit = finding.Set("config.exceed_active_logs", true).Temporary("After the next backup")
+		if plan.remedy.text != "" {
+			f = f.WithRemedy("%s", plan.remedy.text).WithEdit(plan.remedy.edit)
 		}
 		found = append(found, f)
 	case backUp:

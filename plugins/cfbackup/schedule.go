@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -37,7 +38,7 @@ type structurePlan struct {
 	zos.Structure
 	decision decision
 	reason   string
-	remedy   string     // for a blocked backup; "" means the catalog's
+	remedy   remedy     // for a blocked backup; the zero value means the catalog's
 	size     zos.Number // estimated bytes of the backup
 	member   candidate  // takes the backup, in this run or a later one; zero if that is unknown
 }
@@ -141,16 +142,16 @@ func (pl *planner) urgency(plan structurePlan) time.Duration {
 // it fits only without the other backups of this run, it is postponed.
 func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 	if !plan.size.Known {
-		pl.block(plan, "the size of its backup is unknown, so it might fill the active logs", "")
+		pl.block(plan, "the size of its backup is unknown, so it might fill the active logs", remedy{})
 		return
 	}
 	reason := "no member can back it up"
-	var remedy string
+	var advice remedy
 	for _, m := range pl.members {
 		if m.problem != "" {
 			continue
 		}
-		reason, remedy = pl.whyCannotTake(m, *plan)
+		reason, advice = pl.whyCannotTake(m, *plan)
 		if reason != "" {
 			continue
 		}
@@ -164,45 +165,56 @@ func (pl *planner) assignMember(plan *structurePlan, used map[string]int64) {
 		used[m.name] += needed
 		return
 	}
-	pl.block(plan, reason, remedy)
+	pl.block(plan, reason, advice)
 }
 
 // block leaves out a backup that is due. The backup is only postponed if it can wait.
-func (pl *planner) block(plan *structurePlan, reason, remedy string) {
+func (pl *planner) block(plan *structurePlan, reason string, advice remedy) {
 	plan.decision = blocked
 	plan.reason = reason
-	plan.remedy = remedy
+	plan.remedy = advice
 	if excuse := pl.whyCanWait(*plan); excuse != "" {
 		plan.decision = postponed
 		plan.reason += "; " + excuse
 	}
 }
 
-// exceedRemedy ends the remedy for a backup that does not fit in the active logs.
-const exceedRemedy = "As a last resort, the edit below lets the backup run anyway. If the active logs then fill, " +
-	"the member stalls, and all its applications wait until the logs are offloaded (CSQJ111A)."
+// remedy is what an operator can do about a blocked backup.
+type remedy struct {
+	text string
+	edit finding.Edit
+}
+
+// orExceed returns the remedy for a backup that does not fit in the active logs.
+func orExceed(first string) remedy {
+	return remedy{
+		text: first + " As a last resort, the edit below lets the backup run anyway. If the active logs then fill, " +
+			"the member stalls, and all its applications wait until the logs are offloaded (CSQJ111A).",
+		edit: finding.Set("config.exceed_active_logs", true).Temporary("After the next backup"),
+	}
+}
 
 // whyCannotTake returns why a member that is able to take backups cannot take this one, or "".
-func (pl *planner) whyCannotTake(m candidate, plan structurePlan) (reason, remedy string) {
+func (pl *planner) whyCannotTake(m candidate, plan structurePlan) (reason string, _ remedy) {
 	if hasLostConnection(plan.Structure, m.name) || hasLostConnection(pl.group.Admin, m.name) {
-		return m.name + " has lost connectivity to the coupling facility", connectivityRemedy
+		return m.name + " has lost connectivity to the coupling facility", remedy{text: connectivityRemedy}
 	}
 	if unreadable := pl.whyUnreadable(plan.Structure, m.name); unreadable != "" {
-		return unreadable, fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)
+		return unreadable, remedy{text: fmt.Sprintf("Make the data set available, then issue START SMDSCONN(*) CFSTRUCT(%s) CMDSCOPE(%s).", plan.Name, m.name)}
 	}
 	if pl.config.Bool("exceed_active_logs") {
-		return "", ""
+		return "", remedy{}
 	}
 	if plan.size.Value > m.free {
 		reason = fmt.Sprintf("its backup of about %s exceeds the %s of free active log space on %s", humanize.BytesUp(plan.size.Value), humanize.Bytes(m.free), m.name)
-		return reason, "Drain its queues, or add active logs (DEFINE LOG). " + exceedRemedy
+		return reason, orExceed("Drain its queues, or add active logs (DEFINE LOG).")
 	}
 	if needed := pl.neededSpace(m, plan); needed > m.free {
 		reason = fmt.Sprintf("its backup could reach %s, but %s has %s of free active log space, and applications may have to wait if that fills",
 			humanize.BytesUp(needed), m.name, humanize.Bytes(m.free))
-		return reason, "Drain its queues, add active logs (DEFINE LOG), or take the backups on a member without applications. " + exceedRemedy
+		return reason, orExceed("Drain its queues, add active logs (DEFINE LOG), or take the backups on a member without applications.")
 	}
-	return "", ""
+	return "", remedy{}
 }
 
 // neededSpace returns the bytes of a member's active logs that are set aside for a backup.

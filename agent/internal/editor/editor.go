@@ -75,6 +75,9 @@ func (t policyTask) fullName() string { return t.policy.Name + "/" + t.Name }
 
 func (t policyTask) isInModeApply() bool { return t.policy.ModeOf(t.Task) == policies.Apply }
 
+// isLive reports whether the task is in mode apply, and in the configuration.
+func (t policyTask) isLive() bool { return t.isInModeApply() && !t.policy.External }
+
 func (t policyTask) window() time.Duration { return t.RetentionRule().Window() }
 
 // Plan returns the instructions for a request. Any error but [ErrUnknownTask] says what the operator
@@ -116,7 +119,7 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	if len(instances) > 1 {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
 	}
-	if e.hasNamesake(r.Target, instances) {
+	if e.hasNamesake(r.Target, instances) || e.Config.Ledger.IsShared() && len(instances) <= len(r.SameLog) {
 		lines = append(lines, fmt.Sprintf("If another target is a standby of %s, give it the same block.", r.Target.Name))
 	}
 	if e.HasOtherHosts || len(r.SameLog) > 0 || r.Target.HACluster {
@@ -140,11 +143,12 @@ func names(targets []mq.Target) []string {
 }
 
 // instances returns the target of a request, and those with its log. One that has left the
-// configuration needs no block, unless another host may still have it.
+// configuration needs no block, unless another host may still have it. Even then, its label may be an
+// error here, if a configured queue manager has that name.
 func (e Editor) instances(r Request) []mq.Target {
 	instances := []mq.Target{r.Target}
 	for _, name := range r.SameLog {
-		if _, isConfigured := e.Config.Target(name); isConfigured || e.Config.Ledger.IsShared() {
+		if _, isConfigured := e.Config.Target(name); isConfigured || e.Config.Ledger.IsShared() && e.Config.CanLabelBlock(name) {
 			other := r.Target
 			other.Name = name
 			instances = append(instances, other)
@@ -202,8 +206,7 @@ func (e Editor) withStoreNamed(edits []finding.Edit, tasks []policyTask) ([]find
 	return nil, errors.New("the configuration has no store to which mqhk can copy; declare one as in docs/guides/policies.md#stores")
 }
 
-// changesOn returns the changes on one instance. A segment stays while any task keeps it, so an edit
-// that lets more log go also changes each other task that would still keep that log.
+// changesOn returns the changes on one instance.
 func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []Change {
 	tasks := e.tasksOn(instance)
 	i := indexOfOwnTask(tasks, reporter, r.Edits)
@@ -212,40 +215,65 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	}
 	own := tasks[i]
 	others := slices.DeleteFunc(slices.Delete(tasks, i, i+1), func(t policyTask) bool { return !t.UsesStrategy() || !own.UsesStrategy() })
+	edits := withMinAge(r.Edits)
 
 	var changes []Change
-	add := func(t policyTask, edit finding.Edit) {
-		if earlier := e.Config.Setting(t.policy, t.Task, edit.Setting); earlier != edit.Value {
-			changes = append(changes, Change{Edit: edit, Target: instance, Policy: t.policy, Task: t.Task, Earlier: earlier})
-		}
-	}
-	edits := withMinAge(r.Edits)
 	for _, edit := range edits {
-		if edit.Setting == "allow" {
-			edit = withAllowed(edit, own.Task)
-		}
 		keepsMore, isRetention := compareRetention(own.RetentionRule(), edit)
-		if keepsMore || !isRetention || !r.OnlyRelax && edit.Setting == "recovery_window" {
-			add(own, edit)
+		mayLengthen := edit.Setting == "recovery_window" && !r.OnlyRelax
+		if keepsMore || !isRetention || mayLengthen {
+			changes = append(changes, e.change(instance, own, edit)...)
 		}
 	}
 
 	// The recovery windows of the tasks in mode plan bind until a configured task is in mode apply.
-	isLive := func(t policyTask) bool { return t.isInModeApply() && !t.policy.External }
-	windowsBind := !isLive(own) && !slices.ContainsFunc(others, isLive)
-	if _, goesLive := find(edits, "mode"); windowsBind && goesLive && !own.policy.External && len(changes) > 0 {
+	windowsBind := !own.isLive() && !slices.ContainsFunc(others, policyTask.isLive)
+	goesLive := !own.policy.External && slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "mode" })
+	if windowsBind && goesLive {
 		windowsBind = false
 		changes = withInheritedWindow(changes, own, others, edits)
 	}
-	for _, other := range others {
-		for _, edit := range edits {
-			isWindow := edit.Setting == "recovery_window" || edit.Setting == "min_age"
-			if keepsMore, _ := compareRetention(other.RetentionRule(), edit); keepsMore && (other.isInModeApply() || isWindow && windowsBind) {
-				add(other, edit)
+
+	// A segment stays while any task keeps it. So an edit that lets more log go also changes each task
+	// that would still keep that log. But a mere trial of a policy must not weaken those in use.
+	if !r.OnlyRelax && !own.isInModeApply() && !windowsBind {
+		return changes
+	}
+	for _, edit := range edits {
+		if isWindow(edit) && !r.OnlyRelax && own.window() <= durationOf(edit) { // it lets no log go
+			continue
+		}
+		for _, other := range others {
+			binds := other.isInModeApply() || isWindow(edit) && windowsBind
+			if keepsMore, _ := compareRetention(other.RetentionRule(), edit); binds && keepsMore {
+				changes = append(changes, e.change(instance, other, edit)...)
 			}
 		}
 	}
 	return changes
+}
+
+// change returns the change that an edit makes to a task, or none if the task has that value.
+func (e Editor) change(instance mq.Target, t policyTask, edit finding.Edit) []Change {
+	if edit.Setting == "allow" {
+		edit = withAllowed(edit, t.Task)
+	}
+	edit.AllTasks = edit.AllTasks && edit.Setting == "mode"
+	earlier := e.Config.Setting(t.policy, t.Task, edit.Setting)
+	if earlier == edit.Value {
+		return nil
+	}
+	return []Change{{Edit: edit, Target: instance, Policy: t.policy, Task: t.Task, Earlier: earlier}}
+}
+
+func isWindow(edit finding.Edit) bool {
+	return edit.Setting == "recovery_window" || edit.Setting == "min_age"
+}
+
+// durationOf returns 0 for an invalid value, which the check of the block then rejects.
+func durationOf(edit finding.Edit) time.Duration {
+	duration, _ := policies.ParseDuration(strings.Trim(edit.Value, `"`))
+	return duration
 }
 
 // indexOfOwnTask returns the task of an instance that the edits are meant for, or -1.
@@ -331,12 +359,11 @@ func withInheritedWindow(changes []Change, own policyTask, others []policyTask, 
 func compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore, isRetention bool) {
 	text := strings.Trim(edit.Value, `"`)
 	number, _ := strconv.Atoi(text) // an invalid value is found when the block is checked
-	duration, _ := policies.ParseDuration(text)
 	switch edit.Setting {
 	case "recovery_window":
-		return rule.RecoveryWindow > duration, true
+		return rule.RecoveryWindow > durationOf(edit), true
 	case "min_age":
-		return rule.MinAge > duration, true
+		return rule.MinAge > durationOf(edit), true
 	case "keep_newest":
 		return rule.KeepNewest > number, true
 	case "margin":
@@ -348,9 +375,8 @@ func compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore
 	case "strategy":
 		strategy, _ := recovery.ParseStrategy(text)
 		return rule.Strategy < strategy, true
-	case "unsaved":
-		unsaved, _ := recovery.ParseUnsaved(text)
-		return rule.Unsaved < unsaved, true
+	case "unsaved": // a task that saves the segments does not keep them
+		return rule.Unsaved == recovery.DeferUnsaved, true
 	}
 	return false, false
 }
@@ -377,6 +403,9 @@ func (e Editor) describePolicy(plan *Plan, changes []Change) ([]string, error) {
 			lead = fmt.Sprintf("In policy %q (%s), replace the block for %s with this one:", policy.Name, policy.At.File, target)
 		}
 		lines = append(append(lines, lead), indent(text)...)
+		if policy.BlockHasComments() {
+			lines = append(lines, "Keep the comments of the old block.")
+		}
 	}
 	return lines, nil
 }
@@ -458,7 +487,7 @@ func (e Editor) Complete(target mq.Target, sameLog []string, findings []Reported
 		case err != nil:
 			instructions = fmt.Sprintf("That edit is not possible yet: %v.", err)
 		case instructions == "":
-			instructions = fmt.Sprintf("That edit is already in the configuration. The next run on %s will use it.", target.Name)
+			instructions = fmt.Sprintf("The present configuration of %s needs no such edit.", target.Name)
 		default:
 			withBlock = append(withBlock, alike...)
 		}

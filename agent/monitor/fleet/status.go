@@ -145,7 +145,13 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 }
 
 func matchingTasks(tasks []expectedTask, target mq.Target) []expectedTask {
-	return slices.DeleteFunc(slices.Clone(tasks), func(task expectedTask) bool { return !task.Matches(target) })
+	var matching []expectedTask
+	for i := range tasks { // there are as many for each target block
+		if tasks[i].Matches(target) {
+			matching = append(matching, tasks[i])
+		}
+	}
+	return matching
 }
 
 // missingTargets returns the watches of the targets that this host has managed, and that have

@@ -113,7 +113,7 @@ func Write(path string, p Plan) error {
 		return err
 	}
 	if len(text) > maxBytes {
-		return fmt.Errorf("the plan has more than %d bytes; select fewer targets with --target, or set max_deletes", maxBytes)
+		return fmt.Errorf("the plan has more than %d bytes; select fewer targets with --target", maxBytes)
 	}
 	f, err := acl.Create(path, 0o600)
 	if errors.Is(err, fs.ErrExist) {

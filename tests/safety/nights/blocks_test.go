@@ -111,15 +111,15 @@ func (l layer) text(modeInSchedule bool, schedule string) string {
 	return text
 }
 
-// text returns a policy for the given tasks. more is added to it.
-func (d blockDesign) text(name, more string, tasks ...string) string {
+// text returns a policy. more is added to it, and tasks has those that differ from d.task.
+func (d blockDesign) text(name, more string, tasks map[string]layer) string {
 	var schedule string
 	if d.hasBlackout { // it postpones the applies of the second night, but not the dry runs
 		schedule = "blackout {\nfrom = \"2026-01-07 01:00\"\nto = \"2026-01-07 09:00\"\n}\n"
 	}
 	text := fmt.Sprintf("policy %q {\nextends = %q\n%s", name, d.extends, d.policy.text(d.modeInSchedule, schedule))
-	for _, task := range tasks {
-		text += fmt.Sprintf("task %s {\n%s}\n", task, d.task.text(d.modeInSchedule, ""))
+	for _, task := range []string{extentsTask, receiversTask} {
+		text += fmt.Sprintf("task %s {\n%s}\n", task, cmp.Or(tasks[task], d.task).text(d.modeInSchedule, ""))
 	}
 	text += fmt.Sprintf("store_task \"prune\" {\n%s}\n", layer{mode: d.pruneMode}.text(d.modeInSchedule, ""))
 	return text + more + "}\n"
@@ -135,16 +135,17 @@ func (d blockDesign) withBlocks() string {
 		}
 		blocks += "}\n"
 	}
-	return d.text("nightly", blocks, extentsTask, receiversTask)
+	return d.text("nightly", blocks, nil)
 }
 
 func (d blockDesign) withOwnPolicies() string {
 	names := slices.Sorted(maps.Keys(d.blocks))
-	text := d.text("nightly", `exclude = ["`+strings.Join(names, `", "`)+"\"]\n", extentsTask, receiversTask)
+	text := d.text("nightly", `exclude = ["`+strings.Join(names, `", "`)+"\"]\n", nil)
 	for _, name := range names {
-		own := d.resolved(d.blocks[name])
-		own.policy.window = cmp.Or(d.blocks[name].block.window, d.policy.window)
-		text += own.text("own-"+name, fmt.Sprintf("targets = [%q]\n", name), blockTargets[name])
+		b := d.blocks[name]
+		own := d.resolved(targetBlock{block: b.block})
+		own.policy.window = cmp.Or(b.block.window, d.policy.window)
+		text += own.text("own-"+name, fmt.Sprintf("targets = [%q]\n", name), map[string]layer{blockTargets[name]: d.resolved(b).task})
 	}
 	return text
 }

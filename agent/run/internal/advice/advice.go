@@ -38,7 +38,8 @@ type Request struct {
 	// Edit plans the edits of a step; see [editor.Editor.Plan].
 	Edit         func([]finding.Edit) (editor.Plan, error)
 	IsInModePlan bool
-	PolicyFile   string // empty for a bundled policy
+	ModeEdit     finding.Edit // lets the task make changes
+	PolicyFile   string       // empty for a bundled policy
 
 	Plan     sdk.Plan
 	Snapshot snapshot.Snapshot // on which the guard has checked the plan
@@ -265,7 +266,7 @@ func (r Request) addEdit(step *record.ReclaimStep, rule recovery.RetentionRule) 
 	edits := editsBetween(r.Rule, rule)
 	isBundled := r.PolicyFile == ""
 	if !r.IsTranscript && (r.IsInModePlan || isBundled && len(edits) > 0) {
-		edits = append(edits, finding.Set("mode", string(policies.Apply)))
+		edits = append(edits, r.ModeEdit)
 	}
 	if len(edits) == 0 {
 		return
