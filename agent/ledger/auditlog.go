@@ -34,6 +34,7 @@ const (
 	kindEnded       = "ended"        // a sidecar ended a hold or note; the body is an EndedEntry
 	kindLocation    = "location"     // an operator accepted the LogLocation in the body
 	kindVerify      = "verify"       // the copies in a store were read; the body is a Verification
+	kindPrune       = "prune"        // a prune that no agent had scheduled succeeded; the body is a Prune
 	kindDocument    = "document"     // the body is a SavedDocument
 	kindExpiry      = "expiry"       // a day has passed, and old rows may have been deleted
 	kindAccepted    = "accepted"     // an operator accepted a head file mismatch; see Ledger.Accept

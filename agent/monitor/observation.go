@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -23,6 +24,9 @@ const (
 	checkListing = "listing"
 	checkContent = "content" // of the copies
 	checkPrune   = "prune"
+
+	checkPruneTask    = "prune-task"    // the object is the name of the task whose work was done
+	checkRetiredPrune = "retired-prune" // the object is a retired target
 
 	checkLog     = "log"     // whether each needed segment is on the system or in a store; it has no object
 	checkRestore = "restore" // the object is a segment, or allObjects
@@ -63,6 +67,7 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 	}
 
 	isVerification := rec.Run.Mode == string(policies.VerifyStore)
+	isPrune := rec.Run.Mode == string(policies.PruneStore)
 	for _, f := range OfTasks(rec.DryRun, t).Findings {
 		if f.Severity == finding.Info || t.Abandoned && f.Code.Has(finding.IsAboutAttempt) {
 			continue
@@ -81,12 +86,22 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 		switch {
 		case isVerification: // it has raised an alarm for each store with a problem
 			found.CheckedBy = append(found.CheckedBy, Check{checkContent, someObject})
+		case isPrune && isAboutRetiredTarget(f, t):
+			found.CheckedBy = append(found.CheckedBy, RetiredPruned(f.Object))
+		case isPrune:
+			found.CheckedBy = append(found.CheckedBy, PrunedFor(o.Task))
 		case f.Object != "" && (f.Code == finding.CopyDamaged || f.Code == finding.StoreUnreadable):
 			found.CheckedBy = append(found.CheckedBy, Check{checkContent, f.Object})
 		}
 		o.Findings = append(o.Findings, found)
 	}
 	return o
+}
+
+// isAboutRetiredTarget reports whether f, a finding of the prune t, is about the copies of a retired
+// target. The failures of the prune's own deletions are in its actions, and not in its findings.
+func isAboutRetiredTarget(f finding.Finding, t record.Target) bool {
+	return f.Code == finding.ActionFailed && len(finding.Select(t.Findings, []finding.Subject{f.Subject()})) > 0
 }
 
 // needsApply reports whether a dry run would miss f, a finding of the apply t.
@@ -203,6 +218,17 @@ func Verified(store string) []Check {
 // Pruned is like [Verified] for a prune.
 func Pruned(store string) []Check { return []Check{{checkPrune, cmp.Or(store, allObjects)}} }
 
+// PrunedFor returns the check of a command that has done the work of a scheduled prune (POLICY/TASK).
+func PrunedFor(task string) Check { return Check{checkPruneTask, task} }
+
+// RetiredPruned returns the check of a command that has pruned the copies of a retired target.
+func RetiredPruned(target string) Check { return Check{checkRetiredPrune, target} }
+
+// PruneRemedy returns the remedy for a failed prune of the named store, or of all if it is empty.
+func PruneRemedy(target, storeName string) string {
+	return "Correct the cause, and run `" + store.PruneCommand(target, storeName) + "`."
+}
+
 // Restored returns the checks of a restore of some segments. With isAll, they are all that a media recovery needs.
 func Restored(segments []string, isAll bool) []Check {
 	checks := append(checksOf(checkRestore, segments...), Check{checkRestore, someObject})
@@ -223,7 +249,6 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 		ending = "`mqhk archive verify` succeeds"
 	case ledger.PruneCommand:
 		f.CheckedBy = checksOf(checkPrune, a.Store, allObjects)
-		ending = "a prune with --apply succeeds"
 	case ledger.RestoreCommand:
 		f.CheckedBy = []Check{{checkRestore, a.Segment}, {checkRestore, allObjects}}
 		ending = "a restore succeeds, or a run finds that none is needed"
@@ -245,5 +270,12 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 		ending += ", or a run finds that no recovery needs the segments"
 	}
 	f.Remedy = advice + " The finding ends when " + ending + "."
+	switch {
+	case a.Command != ledger.PruneCommand:
+	case a.Code == finding.ActionFailed:
+		f.Remedy = PruneRemedy("{object}", a.Store)
+	default:
+		f.Remedy = PruneRemedy("{target}", a.Store)
+	}
 	return OpenFinding{f, &Observation{At: a.At, Findings: []Found{f}}}
 }

@@ -183,7 +183,12 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 		Env: sess.RunOptions(mode).Env, Target: sess.target, Store: storeName,
 		ReadsAnything: sess.readsAnythingIn, SameName: sess.sameName(sess.target),
 	})
-	if apply && !errors.As(err, new(*ledger.LeaseHeldError)) && !errors.Is(err, prune.ErrNotApplicable) {
+	switch {
+	case !apply, errors.As(err, new(*ledger.LeaseHeldError)):
+	case err == nil, errors.Is(err, prune.ErrNotApplicable): // after a failover, no alarm may wait for a prune of the standby
+		sess.recordPrune(ctx, sess.target, storeName, nil)
+		sess.recordCommandPrune(ctx, storeName)
+	default:
 		sess.recordPrune(ctx, sess.target, storeName, err)
 	}
 	if errors.Is(err, prune.ErrRangesUnknown) {

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/humanize"
 )
 
 // measureTimeout keeps a hung store from delaying the watch of a log.
@@ -34,7 +35,11 @@ func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 		}
 		switch s.storeInfos[name].Kind {
 		case directoryKind:
-			disks = append(disks, measureStore(ctx, local).As(disk.Store(name)))
+			d := measureStore(ctx, local).As(disk.Store(name))
+			if pruner, ok := s.state.Stores[name].Pruner(); ok {
+				d.GracePeriod = humanize.Duration(pruner.GracePeriod())
+			}
+			disks = append(disks, d)
 		case commandKind:
 			disks = append(disks, measureStore(ctx, local).As(disk.Manifests(name)))
 		}

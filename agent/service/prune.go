@@ -85,6 +85,55 @@ func (s *Session) recordPrune(ctx context.Context, target mq.Target, storeName s
 	s.recordResult(ctx, s.changeResult(ctx, target, checked, ledger.Alarm{Command: ledger.PruneCommand, Store: storeName}, failure))
 }
 
+// recordCommandPrune ends the findings of the agent's prunes on the session's one target, after a
+// command has done their work.
+func (s *Session) recordCommandPrune(ctx context.Context, storeName string) {
+	if len(s.state.Stores) == 1 {
+		storeName = ""
+	}
+	// Most sites that prune with commands have no agent, and their audit log need not grow.
+	wasScheduled := func(task policies.StoreTask) bool {
+		runs, err := s.state.Ledger.Runs(ctx, ledger.Filter{Target: s.target.Name, Task: task.Name(), Limit: 1})
+		return err != nil || len(runs) > 0
+	}
+	if slices.ContainsFunc(s.knownPolicies(), func(p policies.Policy) bool {
+		return slices.ContainsFunc(s.configuredPrunes(p, s.target), wasScheduled)
+	}) {
+		s.logPrune(ctx, ledger.Prune{Target: s.target.Name, Store: storeName})
+	}
+}
+
+func (s *Session) logPrune(ctx context.Context, p ledger.Prune) {
+	if err := s.state.Ledger.RecordPrune(context.WithoutCancel(ctx), p); err != nil {
+		s.Log.Warn("cannot record the result of the prune; mqhk status will not show it", "target", p.Target, "err", err)
+	}
+}
+
+// storeUsers implements [operation.Env.StoreUsers].
+func (s *Session) storeUsers(ctx context.Context, storeName string) []string {
+	var names []string
+	for _, target := range s.Config.Targets {
+		isInStore := func(t policies.Task) bool { return t.Store == storeName && !t.IsForFiles() }
+		t := target.Target
+		looksAfter := func(p policies.Policy) bool { return p.LooksAfter(t, storeName) }
+		known := SitePolicies(s.Config)
+		if t.Platform != mq.ZOS && (slices.ContainsFunc(tasksOn(t, known...), isInStore) || slices.ContainsFunc(known, looksAfter)) {
+			names = append(names, t.Name)
+		}
+	}
+	if s.state.Ledger != nil {
+		past, err := s.state.Ledger.ArchivedTargets(ctx, storeName, "")
+		if err != nil {
+			s.Log.Warn("cannot read which targets have copies in the store", "store", storeName, "err", err)
+		}
+		for _, target := range past {
+			names = append(names, target.Name)
+		}
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
+}
+
 // configuredPrunes returns the prunes that a policy has for a target, in any mode. A prune deletes
 // last copies, so a policy that was only named for one command has none.
 func (s *Session) configuredPrunes(policy policies.Policy, target mq.Target) []policies.StoreTask {
@@ -184,10 +233,11 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 		s.replaceRetiredAlarm(ctx, f.Object, task.Store, ledger.Alarm{Command: ledger.PruneCommand, Code: f.Code, Object: f.Object, Store: task.Store, Error: f.Message})
 	}
 	if failure == nil {
+		s.recordCommandPrune(ctx, task.Store)
 		return
 	}
 	s.recordPrune(ctx, s.target, task.Store, failure)
-	reported.Findings = append(reported.Findings, s.pruneFailure(failure))
+	reported.Findings = append(reported.Findings, s.pruneFailure(task.Store, failure))
 	i := slices.IndexFunc(rec.Prunes, func(p record.Prune) bool { return p.Target == s.target.Name && p.Store == task.Store })
 	if i < 0 {
 		i = len(rec.Prunes)
@@ -218,10 +268,10 @@ func (s *Session) mayHaveCopiesIn(ctx context.Context, storeName string) bool {
 	return false
 }
 
-func (s *Session) pruneFailure(failure error) finding.Finding {
+func (s *Session) pruneFailure(storeName string, failure error) finding.Finding {
 	reasons := strings.ReplaceAll(failure.Error(), "\n", "; ") // there is a line for each copy that failed
 	return finding.ForTarget(s.target.Name, finding.TaskFailed, "the prune failed: %s", reasons).About(ledger.PruneCommand).
-		WithRemedy("Correct the cause, and run `mqhk archive prune {target} --apply`.").CompleteRemedy(s.target)
+		WithRemedy("%s", monitor.PruneRemedy("{target}", storeName)).CompleteRemedy(s.target)
 }
 
 // performPrune calls [Session.Prune] outside the daemon. The warnings are about retired targets.

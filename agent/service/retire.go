@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/finding"
@@ -229,6 +230,9 @@ func (s *Service) pruneRetired(ctx context.Context, name, storeName string, appl
 		return nil, err
 	}
 	decisions, err := sess.pruneRetiree(ctx, name, mode, prune.Options{Store: storeName, CheckConfig: sess.checkConfig})
+	if err == nil && apply {
+		sess.logPrune(ctx, ledger.Prune{Target: name, Store: storeName, IsRetired: true})
+	}
 	return decisions, ClassifyLedgerError(err)
 }
 
@@ -285,7 +289,7 @@ func (s *Session) pruneSelectedRetired(ctx context.Context, scheduled prune.Opti
 			s.Log.Info("keeping the copies of a retired target", "target", name, "reason", err)
 		default:
 			f := finding.New(finding.ActionFailed, "the copies of the retired target %s were not pruned: %v", name, err).About(name).
-				WithSeverity(finding.Warning).WithRemedy("Correct the cause, and run `mqhk archive prune %s --apply`.", name)
+				WithSeverity(finding.Warning).WithRemedy("%s", monitor.PruneRemedy(name, scheduled.Store))
 			result := &scheduled.Record.Targets[0]
 			result.Findings = append(result.Findings, f)
 		}

@@ -275,6 +275,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Ledger:       s.state.Ledger,
 			Backends:     state.Stores,
 			ReadsStore:   s.readsSegmentsIn,
+			StoreUsers:   s.storeUsers,
 			StateStore:   state.StateStore,
 			Stores:       s.storeInfos,
 			Machines:     map[string]string{},

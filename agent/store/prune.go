@@ -13,6 +13,16 @@ import (
 // DefaultGracePeriod lets a host that runs weekly miss one run and still save its copies.
 const DefaultGracePeriod = 14 * 24 * time.Hour
 
+// PruneCommand returns the command that prunes the copies of a target in the named store, or in all
+// if the name is empty. Advice should name the store, because a policy may keep the copies in another.
+func PruneCommand(target, storeName string) string {
+	command := "mqhk archive prune " + target + " --apply"
+	if storeName != "" {
+		command += " --store " + storeName
+	}
+	return command
+}
+
 // GracePeriod implements [Pruner].
 func (r *Repository) GracePeriod() time.Duration { return r.gracePeriod }
 
@@ -53,7 +63,7 @@ func (r *Repository) Mark(ctx context.Context, cp recovery.Copy, now time.Time) 
 		err = r.updateManifest(ctx, m, func(m *Manifest) { m.Marked = m.MarkTime(now) })
 	}
 	if errors.Is(err, fsys.ErrDiskFull) || errors.Is(err, fsys.ErrQuotaFull) {
-		err = fmt.Errorf(`%w; free some space, or set grace_period = "0s" if no other host needs the copies`, err)
+		err = fmt.Errorf("%w; a mark needs a little free space, see docs/disk-full.md#a-store-is-full", err)
 	}
 	if err != nil {
 		return fmt.Errorf("store %s: marking %s for deletion: %w", r.name, cp.Segment, err)

@@ -69,6 +69,9 @@ type Disk struct {
 	Replica    bool   `json:"replica,omitempty"` // it has the log of a Native HA replica, which no apply can free
 	Error      string `json:"error,omitempty"`   // why it was not measured; Space is then the last known
 
+	// GracePeriod is that of the first role, such as "14d", if it is a store.
+	GracePeriod string `json:"grace_period,omitempty"`
+
 	Inodes Inodes `json:"inodes,omitzero"`
 	Access Access `json:"access,omitempty"`
 	// Partial is set if the role may also have a disk that only a running queue manager shows.

@@ -78,6 +78,7 @@ func (l List) Capacities() List {
 		l[i].Inodes = Inodes{}
 		l[i].Access = ""
 		l[i].Margin = Margin{}
+		l[i].GracePeriod = ""
 	}
 	return l
 }

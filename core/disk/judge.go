@@ -159,5 +159,17 @@ func (d Disk) remedy() string {
 	if !slices.ContainsFunc(d.Roles, Role.IsStore) {
 		return "Enlarge the disk or remove other files, but do not remove manifests: a restore needs them." + page
 	}
-	return "Enlarge the disk, or run `mqhk archive prune {target}` to see which copies can be deleted, and repeat it with --apply. Do not delete copies by hand." + page
+	return "Enlarge the disk, or run `mqhk archive prune {target}` to see which copies can be deleted, and repeat it with --apply. " +
+		d.pruneDelay() + " Do not delete copies by hand." + page
+}
+
+// pruneDelay says when a prune frees space on the disk of a store.
+func (d Disk) pruneDelay() string {
+	switch d.GracePeriod {
+	case "":
+		return "A prune first only marks the copies, and frees their space after the store's grace period, which is 14 days by default."
+	case "0s":
+		return fmt.Sprintf("In %s, that deletes them at once.", d.firstRole())
+	}
+	return fmt.Sprintf("In %s, a prune first only marks the copies, and frees their space %s later.", d.firstRole(), d.GracePeriod)
 }

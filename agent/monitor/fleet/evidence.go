@@ -54,6 +54,10 @@ func (c Config) tasks() (tasks []expectedTask) {
 
 func (t expectedTask) isScheduled() bool { return t.entry.Settings.Cron != "" }
 
+func (t expectedTask) isPrune() bool {
+	return t.Plugin == "" && t.Name == policies.StoreTask{Operation: policies.PruneStore, Store: t.Store}.Name()
+}
+
 func (t expectedTask) inBlackout(now time.Time) bool {
 	_, inBlackout := t.entry.Settings.BlackoutAt(now)
 	return inBlackout

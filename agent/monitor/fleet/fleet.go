@@ -71,7 +71,7 @@ type Fleet struct {
 	reading     *semaphore.Weighted
 	seq         int64     // the last audit log row whose run is in runsByTask or pending
 	pending     []int64   // runs that remain to be read
-	verifiedSeq int64     // like seq, for verifications
+	verifiedSeq int64     // like seq, for verifications and prunes
 	readAt      time.Time // when all was read up to seq; zero after an error
 
 	mu            sync.Mutex
@@ -83,6 +83,8 @@ type Fleet struct {
 	leftBy        map[string]ledger.Agent         // by target; see [ledger.Agent.Unattended]
 	alarms        []ledger.Alarm
 	verifications map[string]map[string]logged      // the last that succeeded, by target and store
+	prunes        map[string]map[string]int64       // the row of the last that was not scheduled, by target and [ledger.Prune.Store]
+	retiredPrunes map[string]int64                  // likewise, by retired target
 	listings      map[string]int64                  // the row of the last run that could list a store
 	leases        map[[2]string]ledger.ExpiredLease // by target and task
 	watches       map[string]record.Watch           // by target
@@ -103,6 +105,7 @@ func New(l *ledger.Ledger, config Config) *Fleet {
 	return &Fleet{
 		ledger: l, host: host, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1),
 		runsByTask: map[string]map[string]*taskRuns{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
+		prunes: map[string]map[string]int64{}, retiredPrunes: map[string]int64{},
 		watches: map[string]record.Watch{}, promises: map[string][]ledger.WindowPromise{},
 	}
 }
@@ -216,7 +219,7 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	return nil
 }
 
-// readAuditLog reads the runs, alarms, verifications and expired leases.
+// readAuditLog reads the runs, alarms, verifications, prunes and expired leases.
 func (f *Fleet) readAuditLog(ctx context.Context) error {
 	if err := f.reading.Acquire(ctx, 1); err != nil {
 		return fmt.Errorf("earlier runs are still being read: %w", err)
@@ -242,6 +245,10 @@ func (f *Fleet) readAuditLog(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	prunes, err := f.ledger.PrunesAfter(ctx, f.verifiedSeq)
+	if err != nil {
+		return err
+	}
 	f.verifiedSeq = last
 	f.readAt = time.Now()
 
@@ -257,11 +264,25 @@ func (f *Fleet) readAuditLog(ctx context.Context) error {
 			f.verifications[v.Target][v.Store] = logged{Observation: &monitor.Observation{Checked: monitor.Verified(v.Store)}, seq: v.Seq}
 		}
 	}
+	for _, p := range prunes {
+		f.addPrune(p)
+	}
 	f.leases = map[[2]string]ledger.ExpiredLease{}
 	for _, lease := range leases {
 		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
 	}
 	return nil
+}
+
+func (f *Fleet) addPrune(p ledger.Prune) {
+	if p.IsRetired {
+		f.retiredPrunes[p.Target] = p.Seq
+		return
+	}
+	if f.prunes[p.Target] == nil {
+		f.prunes[p.Target] = map[string]int64{}
+	}
+	f.prunes[p.Target][p.Store] = p.Seq
 }
 
 // readRuns adds the runs up to row last. After an error, the next call continues.
@@ -299,6 +320,8 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	f.loaded = false
 	clear(f.runsByTask)
 	clear(f.verifications)
+	clear(f.prunes)
+	clear(f.retiredPrunes)
 	clear(f.listings)
 	for _, r := range scheduled {
 		f.runsOf(r.Target, r.Task).scheduled = r.At

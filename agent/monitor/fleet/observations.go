@@ -34,11 +34,12 @@ func oldestFirst(all []logged) []*monitor.Observation {
 	return observations
 }
 
-// loggedObservations returns the runs, verifications and failed commands of a target, in no order.
+// loggedObservations returns the runs, verifications, prunes and failed commands of a target, in no order.
 // tasks are those that can check their findings again.
 func (f *Fleet) loggedObservations(target mq.Target, tasks []expectedTask, e monitor.Evidence, now time.Time) []logged {
 	all := f.alarmObservations(target, now)
 	all = slices.AppendSeq(all, maps.Values(f.verifications[target.Name]))
+	all = append(all, f.pruneObservations(target, tasks)...)
 	window, _ := e.WindowTask()
 	for _, runs := range f.runsByTask[target.Name] {
 		age := func(r *Run) time.Duration { return max(now.Sub(r.Finished), e.Now.Sub(r.evidenceAt)) }
@@ -53,6 +54,24 @@ func (f *Fleet) loggedObservations(target mq.Target, tasks []expectedTask, e mon
 		}
 	}
 	return all
+}
+
+// pruneObservations returns the prunes by commands that have done the work of a target's scheduled prunes.
+func (f *Fleet) pruneObservations(target mq.Target, tasks []expectedTask) []logged {
+	var observations []logged
+	add := func(seq int64, check monitor.Check) {
+		observations = append(observations, logged{Observation: &monitor.Observation{Checked: []monitor.Check{check}}, seq: seq})
+	}
+	ofTarget := f.prunes[target.Name]
+	for _, task := range tasks {
+		if seq := max(ofTarget[""], ofTarget[task.Store]); seq > 0 && task.isPrune() {
+			add(seq, monitor.PrunedFor(task.entry.Name))
+		}
+	}
+	for name, seq := range f.retiredPrunes {
+		add(seq, monitor.RetiredPruned(name))
+	}
+	return observations
 }
 
 // observations returns the input of [monitor.Open] for a target. tasks are those that match it.

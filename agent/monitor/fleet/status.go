@@ -265,7 +265,13 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 		described.checkedBy = task.entry.Name
 	}
 	runs := cmp.Or(f.runsByTask[target.Name][source.Task], &taskRuns{}) // another instance may have found it
+	// A policy whose prune is in mode plan keeps its copies, so no apply is advised for it.
+	prune := slices.IndexFunc(tasks, func(t expectedTask) bool {
+		return t.isPrune() && t.mode == policies.Apply && slices.Contains(open.CheckedBy, monitor.PrunedFor(t.entry.Name))
+	})
 	switch {
+	case prune >= 0:
+		described.Finding = described.WithRemedy("%s", monitor.PruneRemedy("{target}", tasks[prune].Store))
 	case f.watches[target.Name].Standby && open.SurvivesFailover():
 		described.Finding = described.AddToRemedy("This instance is now a standby. The finding moves to the target of the active instance once a run has checked that target.")
 	case open.NeedsApply:

@@ -60,6 +60,8 @@ type Env struct {
 	Stores     map[string]connect.Store // the settings that commands need, by store name
 	Backends   map[string]store.Store   // the stores, by name
 	ReadsStore StoreFilter
+	// StoreUsers returns the targets that have segments in a store, or will have. It may be nil.
+	StoreUsers func(ctx context.Context, store string) []string
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
 

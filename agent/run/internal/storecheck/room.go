@@ -2,7 +2,9 @@ package storecheck
 
 import (
 	"context"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/store"
@@ -103,9 +105,46 @@ func (c Checker) RoomFindings(ctx context.Context, plan sdk.Plan, count int, byt
 	if isFull {
 		f = f.WithSeverity(finding.Critical)
 	}
-	return []finding.Finding{f.About(c.Task.Store).WithRemedy("Enlarge the file system of %s by at least %s, or run `mqhk archive prune {target} --apply`, "+
-		"which deletes unneeded copies after the store's grace_period. Then run `mqhk run --target {target}`. See docs/disk-full.md#a-store-is-full.",
-		room.backend.Path(), humanize.BytesUp(max(bytes-available, bytes/int64(count))))}
+	enlarge := fmt.Sprintf("Enlarge the file system of %s by at least %s. Then run `mqhk run --target {target}`.",
+		room.backend.Path(), humanize.BytesUp(max(bytes-available, bytes/int64(count))))
+	sentences := slices.Concat([]string{enlarge}, c.pruneAdvice(ctx), []string{"See docs/disk-full.md#a-store-is-full."})
+	return []finding.Finding{f.About(c.Task.Store).WithRemedy("%s", strings.Join(sentences, " "))}
+}
+
+// pruneAdvice returns the sentences that say how and when a prune makes room in the task's store.
+func (c Checker) pruneAdvice(ctx context.Context) []string {
+	name := c.Task.Store
+	pruner, ok := c.Backends[name].Pruner()
+	if !ok {
+		return nil
+	}
+	command := store.PruneCommand("{target}", name)
+	if pruner.GracePeriod() == 0 {
+		return []string{fmt.Sprintf("Instead of enlarging it, you can run `%s`, which deletes the unneeded copies at once.", command)}
+	}
+	grace := humanize.Duration(pruner.GracePeriod())
+	sentences := []string{
+		fmt.Sprintf("A prune deletes only the unneeded copies that an earlier prune marked at least %s ago, so `%s` may free nothing for %[1]s.", grace, command),
+		fmt.Sprintf(`As a last resort, stop the agent or cron job on each host that uses this configuration, set grace_period = "0s" in store %q, and run that prune.`, name),
+		"It then deletes the unneeded copies of {target} at once, even if a clone or another host still needs them.",
+	}
+	if others := c.otherUsers(ctx); len(others) > 0 {
+		sentences = append(sentences, fmt.Sprintf("The setting also affects %s, whose next prune would do the same.", humanize.List(others)))
+	}
+	return append(sentences, fmt.Sprintf("Right after the prune, set grace_period back to %q, and only then start the agent or cron job again.", grace))
+}
+
+// otherUsers names the other targets of the task's store. The list is cut to the room in a remedy.
+func (c Checker) otherUsers(ctx context.Context) []string {
+	const maxNames = 40
+	if c.StoreUsers == nil {
+		return nil
+	}
+	others := slices.DeleteFunc(c.StoreUsers(ctx, c.Task.Store), func(name string) bool { return name == c.Task.Target.Name })
+	if len(others) > maxNames {
+		return append(others[:maxNames], humanize.Count(len(others)-maxNames, "more target"))
+	}
+	return others
 }
 
 // plannedCopies returns the number and size of the segments that a plan archives.
