@@ -226,6 +226,8 @@ func (c *Configuration) Setting(p Policy, t Task, setting string) string {
 		return `"0s"`
 	case field.Kind == schema.Bool:
 		return "false"
+	case setting == "directories":
+		return "[]"
 	}
 	return ""
 }

@@ -64,9 +64,10 @@ var structureCatalog = []Entry{
 			"Meanwhile, no other backup or recovery of the structure can start (CSQE101I, APAR PH63327).",
 		Remedy: "If no backup is still writing log records, find the queue manager that has the lock with `D GRS,RES=(SYSZCSQE,*)` and restart that queue manager."},
 	{Code: BackupBlocked, Severity: Warning,
-		Traits:  LeavesWorkUnlessInfo,
-		Meaning: "A recoverable structure cannot be backed up in this run.",
-		Remedy:  "Correct the cause that the message names."},
+		Traits:   LeavesWorkUnlessInfo,
+		Explains: []Effects{when(sameObject, BackupLate)},
+		Meaning:  "A recoverable structure cannot be backed up in this run.",
+		Remedy:   "Correct the cause that the message names."},
 	{Code: BackupMayNotFit, Severity: Warning,
 		Meaning: "The backup of a CF structure may be larger than the free space in the member's active logs. " +
 			"The member would then stall until its logs are offloaded (CSQJ111A). " +

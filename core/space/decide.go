@@ -46,7 +46,7 @@ func (s Staging) Alternatives() string {
 	if s == StoreOnDisk {
 		return "move the store to another file system"
 	}
-	return "free that much, set the store's library to one in another ASP, or save the receivers to tape"
+	return "free that much, save the receivers to tape, or archive through another ASP (docs/disk-full.md#archive-through-another-asp)"
 }
 
 // Removal is a segment that the retention rules allow to be deleted.

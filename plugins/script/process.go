@@ -128,7 +128,7 @@ func withTimeout(ctx context.Context, timeout time.Duration) (context.Context, c
 		margin := min(deadlineMargin, time.Until(deadline)/10)
 		return context.WithDeadlineCause(ctx, deadline.Add(-margin), errors.New(`timed out; to give it longer, raise "timeout" in the plugins block`))
 	}
-	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf(`timed out after %s, which is the task's "timeout"`, timeout))
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf(`timed out after %s, which is the "timeout" in the task's config`, timeout))
 }
 
 // checkUnchanged makes sure that the report has the hash of the file that runs. A shell reads its

@@ -113,7 +113,7 @@ func Write(path string, p Plan) error {
 		return err
 	}
 	if len(text) > maxBytes {
-		return fmt.Errorf("the plan has more than %d bytes; select fewer targets with --target", maxBytes)
+		return fmt.Errorf("the plan has more than %d bytes; select fewer targets with --target, or apply without a saved plan", maxBytes)
 	}
 	f, err := acl.Create(path, 0o600)
 	if errors.Is(err, fs.ErrExist) {
