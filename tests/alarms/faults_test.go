@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/testutil/printededit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -250,6 +251,9 @@ func TestFaults(t *testing.T) {
 				s.runOnce()
 				s.wantAlarm(i.want)
 				s.wantOneStep(i.remedy)
+				if _, err := printededit.Parse(s.do("? status")); err == nil {
+					t.Error("the status advises an edit, so this incident belongs in editIncidents")
+				}
 
 				if !strings.Contains(i.repair, "follow") {
 					s.followRemedy() // a command that only shows the cause must work too
@@ -265,6 +269,9 @@ func TestFaults(t *testing.T) {
 				s.wantQuiet("after the repair", pager, chat)
 			})
 		}
+	}
+	for _, i := range editIncidents {
+		t.Run(string(i.platform)+"/edit/"+i.name, i.test)
 	}
 }
 

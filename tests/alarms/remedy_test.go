@@ -27,6 +27,9 @@ func checkRemedy(t *testing.T, f finding.Finding) {
 	if word := placeholderPattern.FindString(f.Remedy); word != "" {
 		t.Errorf("%s: the remedy has the placeholder %q: %s", f.Code, word, f.Remedy)
 	}
+	if strings.Contains(f.Remedy, "edit below") && f.Edit == (finding.Edit{}) {
+		t.Errorf("%s: the remedy refers to an edit, but has none: %s", f.Code, f.Remedy)
+	}
 	pages := pagePattern.FindAllStringSubmatch(f.Remedy, -1)
 	if f.Severity > finding.Info && len(pages) == 0 && !commandPattern.MatchString(f.Remedy) {
 		t.Errorf("%s: the remedy has neither a command nor a page: %s", f.Code, f.Remedy)
@@ -103,31 +106,37 @@ func (s *site) followRemedy() bool {
 	platform := s.status().Platform
 	commands := firstCommands(statusRemedy.FindStringSubmatch(s.do("? status"))[1])
 	for _, command := range commands {
-		s.Log("following the remedy:", command)
-		verb, rest, _ := strings.Cut(command, " ")
-		switch {
-		case strings.HasPrefix(command, "mqhk plan "):
-			s.do(rest + " --fail-on never")
-		case strings.HasPrefix(command, "mqhk target check "): // it reports the fault
-			s.wantText(s.do("? "+rest), "checks passed")
-		case verb == "mqhk":
-			s.do(rest)
-		case command == "endmqtrc -a" || command == "TRCMQM SET(*END)": // the simulator has no trace commands
-			s.do("sim fault QM1 trace off")
-		case slices.Contains(notSimulated, command):
-		case strings.HasPrefix(verb, "+"): // a command prefix
-			s.do("sim mqsc " + verb[1:] + ` "` + rest + `"`)
-		case platform == mq.ZOS:
-			s.do(`sim mqsc QM01 "` + command + `"`)
-		case verb == "DISPLAY":
-			s.do(`sim mqsc QM1 "` + command + `"`)
-		case platform == mq.IBMi:
-			s.do(`sim cl QM1 "` + command + `"`)
-		default:
-			s.do("sim control -- " + command)
-		}
+		s.enter(platform, command)
 	}
 	return len(commands) > 0
+}
+
+// enter enters a printed command where an operator would.
+func (s *site) enter(platform mq.Platform, command string) {
+	s.Helper()
+	s.Log("following the remedy:", command)
+	verb, rest, _ := strings.Cut(command, " ")
+	switch {
+	case strings.HasPrefix(command, "mqhk plan "):
+		s.do(rest + " --fail-on never")
+	case strings.HasPrefix(command, "mqhk target check "): // it reports the fault
+		s.wantText(s.do("? "+rest), "checks passed")
+	case verb == "mqhk":
+		s.do(rest)
+	case command == "endmqtrc -a" || command == "TRCMQM SET(*END)": // the simulator has no trace commands
+		s.do("sim fault QM1 trace off")
+	case slices.Contains(notSimulated, command):
+	case strings.HasPrefix(verb, "+"): // a command prefix
+		s.do("sim mqsc " + verb[1:] + ` "` + rest + `"`)
+	case platform == mq.ZOS:
+		s.do(`sim mqsc QM01 "` + command + `"`)
+	case verb == "DISPLAY":
+		s.do(`sim mqsc QM1 "` + command + `"`)
+	case platform == mq.IBMi:
+		s.do(`sim cl QM1 "` + command + `"`)
+	default:
+		s.do("sim control -- " + strings.ReplaceAll(command, "'", "")) // as a shell would
+	}
 }
 
 func (s *site) wantText(output, want string) {
