@@ -35,7 +35,7 @@ type editIncident struct {
 	want   string // see site.wantAlarm
 	// option is the name of an option of mqhk plan --need, which the operator takes instead of the remedy.
 	option string
-	// repair is what must happen after the printed steps, and before a temporary edit is undone.
+	// repair is what must happen after the printed steps, such as the condition for an undo.
 	repair string
 	// hasOnlyCommands is set if the remedy has no edit, but only commands.
 	hasOnlyCommands bool
@@ -271,12 +271,6 @@ func (i editIncident) test(t *testing.T) {
 	if i.repair != "" {
 		s.do(i.repair)
 	}
-	if edit.IsTemporary() {
-		s.check(edit.Undo(s.path("config")))
-		if after := s.settings(i.target()); after != settings {
-			t.Errorf("after the undo, the settings are\n%s\nwant\n%s", after, settings)
-		}
-	}
 	s.night()
 	s.notify()
 	s.Log(s.do("? status"))
@@ -291,6 +285,18 @@ func (i editIncident) test(t *testing.T) {
 		t.Errorf("the bystander has the files\n%s\nwant\n%s", got.files, want.files)
 	}
 	s.do(s.end + "; sim fault QM2 restore $dir/backup data; ? archive restore QM2 --needed;" + s.start)
+
+	// The undo comes last, because it would hide what the edit does to the bystander.
+	if !edit.IsTemporary() {
+		return
+	}
+	s.check(edit.Undo(s.path("config")))
+	if after := s.settings(i.target()); after != settings {
+		t.Errorf("after the undo, the settings are\n%s\nwant\n%s", after, settings)
+	}
+	s.night()
+	s.notify()
+	s.wantQuiet("a night after the undo", pager, chat)
 }
 
 // followWholeRemedy makes the edit that a status prints for the alarm, and enters all commands of that remedy.
