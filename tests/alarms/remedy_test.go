@@ -27,9 +27,6 @@ func checkRemedy(t *testing.T, f finding.Finding) {
 	if word := placeholderPattern.FindString(f.Remedy); word != "" {
 		t.Errorf("%s: the remedy has the placeholder %q: %s", f.Code, word, f.Remedy)
 	}
-	if strings.Contains(f.Remedy, "edit below") && f.Edit == (finding.Edit{}) {
-		t.Errorf("%s: the remedy refers to an edit, but has none: %s", f.Code, f.Remedy)
-	}
 	pages := pagePattern.FindAllStringSubmatch(f.Remedy, -1)
 	if f.Severity > finding.Info && len(pages) == 0 && !commandPattern.MatchString(f.Remedy) {
 		t.Errorf("%s: the remedy has neither a command nor a page: %s", f.Code, f.Remedy)

@@ -455,8 +455,18 @@ func TestNoAdviceChangesASettingWithoutAnEdit(t *testing.T) {
 		`(?i:\b(?:set|raise|lower|shorten|change)) (?:the |its )?(?:task's |policy's )?"?(?:recovery window|limit|` + strings.Join(all, "|") + `)\b`)
 
 	isUsed := map[string]bool{}
-	for _, file := range parseProduct(t) {
+	hasEdit := map[string]bool{} // by directory
+	files := parseProduct(t)
+	for _, file := range files {
+		if len(file.edits(t)) > 0 {
+			hasEdit[filepath.Dir(file.path)] = true
+		}
+	}
+	for _, file := range files {
 		for _, text := range file.texts() {
+			if strings.Contains(text, "edit below") && !hasEdit[filepath.Dir(file.path)] {
+				t.Errorf("%s refers to an edit, but its package creates none: %s", file.path, text)
+			}
 			if !advice.MatchString(notAdvice.Replace(text)) || strings.Contains(text, "edit below") {
 				continue
 			}
