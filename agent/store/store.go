@@ -266,7 +266,7 @@ var (
 	ErrInvalidSegment = errors.New("the segment cannot be archived")
 	// ErrSameFilesystem reports that one failure could destroy both the store and the
 	// log.
-	ErrSameFilesystem = errors.New("the store is on the same file system as the log; move it or set same_filesystem = true")
+	ErrSameFilesystem = errors.New("the store is on the same file system as the log; move it to another file system")
 	// ErrInsecureMode reports that users other than the owner can access the store.
 	ErrInsecureMode = errors.New("the store is accessible to other users, but segments contain message data")
 	// ErrIrregularFile reports a symbolic link, device or other special file in the
