@@ -167,7 +167,7 @@ linters:
             - {pkg: google.golang.org/protobuf, desc: only for the plugin protocol}
             - {pkg: github.com/hashicorp/go-plugin, desc: only for the plugin protocol}
         hcl:
-          files: ["$all", "!${config-path}/policies/**", "!${config-path}/tests/**", "!${config-path}/cmd/mqhk/internal/cli/**"]
+          files: ["$all", "!${config-path}/policies/**", "!${config-path}/tests/**", "!${config-path}/internal/testutil/**", "!${config-path}/cmd/mqhk/internal/cli/**"]
           deny:
             - {pkg: github.com/hashicorp/hcl, desc: only for policies and the CLI}
             - {pkg: github.com/zclconf/go-cty, desc: only for policies and the CLI}

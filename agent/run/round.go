@@ -105,7 +105,7 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 		Bytes:        r.BytesToFree,
 		Task:         j.guarded(),
 		Rule:         j.ruleOfAllTasks(),
-		ModeEdit:     j.modeEdit(),
+		ModeEdit:     j.modeEdit().Temporary("If mqhk should not go on cleaning this target every night"),
 		IsInModePlan: !j.mayApply(),
 		Plan:         checked.Plan,
 		Snapshot:     p.Snapshot,

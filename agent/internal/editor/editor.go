@@ -495,11 +495,7 @@ func (e Editor) Complete(target mq.Target, sameLog []string, findings []Reported
 			*f.Finding = f.WithInstructions(instructions)
 		}
 	}
-	instructionsOf := func(f Reported) string {
-		_, instructions := f.SplitRemedy()
-		return instructions
-	}
-	if len(repeat.Distinct(withBlock, instructionsOf)) > 1 {
+	if len(repeat.Distinct(withBlock, func(f Reported) string { return f.Remedy })) > 1 {
 		for _, f := range withBlock {
 			f.Remedy += fmt.Sprintf("\nA policy can have only one block for %s. If you follow another remedy too, merge the blocks.", target.Name)
 		}

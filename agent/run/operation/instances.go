@@ -109,6 +109,9 @@ func (e Env) askOther(ctx context.Context, name string, ask func(context.Context
 type objection struct {
 	problem string // begins with the name of that target
 	step    string
+	// losesLog is set if the other target is a standby that protects more log. To accept the directory
+	// would then give up that log.
+	losesLog bool
 }
 
 // objectToSharing returns the zero value if the other target does not keep this one from deleting.
@@ -116,27 +119,33 @@ func (e Env) objectToSharing(ctx context.Context, target mq.Target, snap snapsho
 	name := other.Target
 	switch _, isStandby := current.Standbys[name]; {
 	case !hasSameManager(snap, other):
-		return objection{name, "Each target ignores the policies of the other. " +
+		return objection{problem: name, step: "Each target ignores the policies of the other. " +
 			"If that is not intended, correct the link, or remove one target from the configuration."}, nil
 	case !isActive(snap): // it deletes nothing, and has a finding that says why
 		return objection{}, nil
 	case !isStandby:
-		return objection{name + ", which does not say that it is a standby or a replica",
-			"If both are instances of one queue manager, start " + name + " as a standby, and check its connection. " +
+		return objection{problem: name + ", which does not say that it is a standby or a replica",
+			step: "If both are instances of one queue manager, start " + name + " as a standby, and check its connection. " +
 				"If they are not, each ignores the policies of the other, so remove one from the configuration."}, nil
 	case snap.Inventories[0].Remover == recovery.ByManager: // no policy, hold or note decides what is removed
 		return objection{}, nil
 	}
 	if policy := e.OtherTargets.UnsharedPolicy(name, target); policy != "" {
-		return objection{fmt.Sprintf("its standby %s, whose policy %s keeps the log by other rules", name, policy),
-			"Give all instances of a queue manager the same policies, and the same target blocks in them."}, nil
+		return objection{
+			problem: fmt.Sprintf("its standby %s, whose policy %s keeps the log by other rules", name, policy),
+			step: fmt.Sprintf("Compare `mqhk policy show --target %s` with `mqhk policy show --target %s`. "+
+				"Give both the same policies and the same target blocks, with the settings that keep more log.", target.Name, name),
+			losesLog: true,
+		}, nil
 	}
 	entry, err := e.unsharedEntry(ctx, target, name)
 	if err != nil || entry == "" {
 		return objection{}, err
 	}
-	return objection{fmt.Sprintf("its standby %s, whose %s is not in %s", name, entry, connect.SidecarName),
-		fmt.Sprintf("Add the same entry to %s, and then end %s.", target.Name, entry)}, nil
+	return objection{
+		problem: fmt.Sprintf("its standby %s, whose %s is not in %s", name, entry, connect.SidecarName),
+		step:    fmt.Sprintf("Add the same entry to %s, and then end %s.", target.Name, entry),
+	}, nil
 }
 
 // unsharedEntry names a hold or note of the standby that is missing from the sidecar, or returns "".

@@ -42,6 +42,9 @@ func (e Env) CheckLocation(ctx context.Context, target mq.Target, snap snapshot.
 	case c.impersonated != "":
 		return refuse(fmt.Sprintf("its QMID no longer distinguishes it from %s, so it could add and prune that target's copies", c.impersonated),
 			"Unless it was restored from a backup of "+c.impersonated+", check the connection and the host.")
+	case len(c.sharing) > 0 && c.objection.losesLog:
+		f := finding.ForTarget(target.Name, finding.LogNotIdentified, "%s is also the log directory of %s", c.current.RealPath, c.objection.problem)
+		return []finding.Finding{f.About(c.current.Path).WithRemedy("%s", c.objection.step)}, nil
 	case len(c.sharing) > 0:
 		return refuse(c.current.RealPath+" is also the log directory of "+c.objection.problem, c.objection.step)
 	}

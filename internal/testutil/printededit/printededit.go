@@ -49,7 +49,7 @@ func Parse(text string) (Edit, error) {
 	var e Edit
 	for {
 		at := leadPattern.FindStringSubmatchIndex(text)
-		if at == nil || len(e.blocks) > 0 && strings.TrimSpace(text[:at[0]]) != "" {
+		if len(at) == 0 || len(e.blocks) > 0 && strings.TrimSpace(text[:at[0]]) != "" {
 			break
 		}
 		group := func(name string) string { return string(leadPattern.ExpandString(nil, "${"+name+"}", text, at)) }

@@ -118,13 +118,13 @@ func (c Checker) pruneAdvice(ctx context.Context) []string {
 	if !ok {
 		return nil
 	}
-	command := store.PruneCommand("{target}", name)
+	command := "`" + store.PruneCommand("{target}", name) + "`"
 	if pruner.GracePeriod() == 0 {
-		return []string{fmt.Sprintf("Instead of enlarging it, you can run `%s`, which deletes the unneeded copies at once.", command)}
+		return []string{fmt.Sprintf("Instead of enlarging it, you can run %s, which deletes the unneeded copies at once.", command)}
 	}
 	grace := humanize.Duration(pruner.GracePeriod())
 	sentences := []string{
-		fmt.Sprintf("A prune deletes only the unneeded copies that an earlier prune marked at least %s ago, so `%s` may free nothing for %[1]s.", grace, command),
+		fmt.Sprintf("A prune deletes only the unneeded copies that an earlier prune marked at least %s ago, so %s may free nothing for %[1]s.", grace, command),
 		fmt.Sprintf(`As a last resort, stop the agent or cron job on each host that uses this configuration, set grace_period = "0s" in store %q, and run that prune.`, name),
 		"It then deletes the unneeded copies of {target} at once, even if a clone or another host still needs them.",
 	}
