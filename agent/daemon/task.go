@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -112,6 +113,8 @@ func Tasks(policyList []policies.Policy, targets []mq.Target) ([]Task, error) {
 			}
 		}
 	}
+	// Tasks that are due together start in this order, and a prune should follow the clean-up.
+	tasks = slices.Concat(repeat.Group(tasks, func(t Task) string { return t.Name })...)
 	hasTargets := map[string]bool{}
 	hasBlackouts := map[string]bool{}
 	for _, t := range tasks {

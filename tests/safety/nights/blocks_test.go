@@ -227,7 +227,7 @@ var segmentName = regexp.MustCompile(`S\d{7}|AMQ[A-Z]\d{6}`)
 func TestTargetBlocks(t *testing.T) {
 	testrun.Integration(t)
 	t.Parallel()
-	for _, n := range siteNumbers(t, []int{1, 2, 3}, 40) {
+	for _, n := range siteNumbers(t, []int{1, 2, 3, 24}, 40) {
 		t.Run(fmt.Sprint(n), func(t *testing.T) {
 			t.Parallel()
 			r := testrun.Rand(n)
