@@ -69,7 +69,7 @@ func (r *runner) canGoLive(j job) bool {
 // addModeInstructions sets record.Target.ModeInstructions for one job of a target, if any in mode
 // plan has work.
 func (r *runner) addModeInstructions(ctx context.Context, results []*result) {
-	if r.Key != "" || r.Trigger != "" { // nobody reads the report of the daemon's run as it ends
+	if r.Key != "" || r.Trigger != "" { // only a manual run prints the next command
 		return
 	}
 	for _, res := range results {

@@ -118,7 +118,8 @@ func (j job) ruleWithWindows() recovery.RetentionRule {
 	return task.RetentionRule()
 }
 
-// ruleOfAllTasks returns the rule that keeps what the job keeps, and what the tasks that bind it keep.
+// ruleOfAllTasks combines the job's retention rule with the rules of the other tasks that it must obey.
+// For each setting, the result has the value that keeps the most log.
 func (j job) ruleOfAllTasks() recovery.RetentionRule {
 	task := j.task
 	task.RecoveryWindow = max(task.RecoveryWindow, j.keptWindow()) // a task needs a window to have a store for it

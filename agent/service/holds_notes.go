@@ -418,7 +418,8 @@ func (i instances) withLog() []string { return append([]string{i.target}, i.same
 
 func (i instances) names() []string { return append(i.withLog(), i.unproved...) }
 
-// readEach returns the own entries of each named target.
+// readEach returns the holds or notes that are recorded under each of the names. It calls read for
+// one target at a time, so that the entries of different targets are not merged.
 func readEach[E any](ctx context.Context, names []string, read func(context.Context, string, ...string) ([]E, error)) ([]E, error) {
 	var all []E
 	for _, name := range names {
@@ -478,7 +479,8 @@ func (s *Service) shareEnd(ctx context.Context, source Source, l *ledger.Ledger,
 	}
 }
 
-// warnOfRemainder names an entry of an unproved instance that has not ended with the entry of target.
+// warnOfRemainder warns that instance still has a hold or note that has just been ended on target.
+// That happens if the two targets are not yet known to have the same log.
 func (r *Receipt) warnOfRemainder(kind string, id int64, instance, target string) {
 	r.warnf("%s still has this %s, with the ID %d, because mqhk does not know whether %[1]s has the same log as %[4]s; if it has, end that %[2]s too",
 		instance, kind, id, target)

@@ -21,7 +21,8 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// Editor knows the policies of a site. The zero value knows none, and has no instructions.
+// Editor writes the instructions for edits to the policies of a site. With the zero value, every
+// request fails with [ErrUnknownTask].
 type Editor struct {
 	Config *policies.Configuration
 	// External are the policies of the files that --policy names.

@@ -134,7 +134,8 @@ func (c Checker) pruneAdvice(ctx context.Context) []string {
 	return append(sentences, fmt.Sprintf("Right after the prune, set grace_period back to %q, and only then start the agent or cron job again.", grace))
 }
 
-// otherUsers names the other targets of the task's store. The list is cut to the room in a remedy.
+// otherUsers returns the names of the other targets that use the task's store. A remedy has a size
+// limit, so a long list ends with a count of the remaining targets.
 func (c Checker) otherUsers(ctx context.Context) []string {
 	const maxNames = 40
 	if c.StoreUsers == nil {
