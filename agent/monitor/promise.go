@@ -245,29 +245,42 @@ func (e Evidence) watchFindings() []finding.Finding {
 	return findings
 }
 
-// diskFinding reports a disk that is too full, or the disk of a log or store that will be before the next run.
+// diskFinding returns the one finding about a disk that is too full, or is expected to be.
 func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	w := e.Watch
-	if f, ok := d.Fault(w.Target); ok { // deleting log is not its remedy
-		return f, true
-	}
-	f, isFull := d.Judge(w.Target, e.WarningPercent)
-	if !isFull && !d.Has(disk.Log) {
+	if !d.Has(disk.Log) {
+		if f, ok := d.Judge(w.Target, e.WarningPercent); ok {
+			return f, true
+		}
 		return e.storeForecast(d)
 	}
-	if !d.Has(disk.Log) || d.Replica || d.Size == 0 {
-		return f, isFull
+	if alarm, _, ok := e.LogDiskAlarm(); ok {
+		return alarm.WithNextStep(), true
 	}
-	if isFull {
-		const mebibyte = 1 << 20
-		need := d.ExcessToEndAlarm(e.WarningPercent)/mebibyte + 1
-		return f.WithRemedy("Run `mqhk plan --target {target} --need %dMiB` to see what can be deleted. %s", need, f.Remedy), true
+	if d.Replica || d.Size == 0 {
+		return finding.Finding{}, false
 	}
 	if e.growthUntilNextRun()+d.Excess(finding.CriticalPercent) < 0 {
 		return finding.Finding{}, false
 	}
 	reason := fmt.Sprintf("at about %s a day, it may be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
 	return d.Forecast(w.Target, reason).WithRemedy("Enlarge the disk, or let an apply run sooner: schedule it more often, or shorten the blackout."), true
+}
+
+// LogDiskAlarm returns the most urgent alarm about the disk of the log under any task. If the forecast of a
+// task has made a difference, it also returns that task, whose next run may change the forecast.
+func (e Evidence) LogDiskAlarm() (worst disk.Alarm, task string, isAlarm bool) {
+	w := e.Watch
+	worst, isAlarm = w.LogDisk("").Alarm(w.Target, e.WarningPercent, e.Now)
+	for _, t := range e.Tasks {
+		alarm, _ := w.LogDisk(t.Name).Alarm(w.Target, e.WarningPercent, e.Now)
+		if alarm.IsForecast() && (task == "" || alarm.Severity > worst.Severity) {
+			worst = alarm
+			task = t.Name
+			isAlarm = true
+		}
+	}
+	return worst, task, isAlarm
 }
 
 // maxStoreGrowthAge lets the growth of a store count until the next weekly apply.

@@ -60,6 +60,10 @@ type Watch struct {
 	FollowUps map[string]FollowUp `json:"follow_ups,omitempty"` // by POLICY/TASK
 
 	Growth Growth `json:"growth,omitzero"`
+	// History is the growth of the log's disk, hour by hour.
+	History disk.History `json:"history,omitzero"`
+	// KeptLog is from the last plan of each task (POLICY/TASK) under which log is kept on that disk.
+	KeptLog map[string]disk.KeptLog `json:"kept_log,omitempty"`
 	// StoreGrowth is that of each store's disk, by its directory. It is measured only after an apply,
 	// so it includes compression, prunes and other targets, but not the backlog of the first apply.
 	StoreGrowth map[string]Growth `json:"store_growth,omitempty"`
@@ -97,6 +101,22 @@ func (w Watch) Subjects() []finding.Subject {
 		}
 	}
 	return subjects
+}
+
+// LogDisk returns the disk of the log as a task has forecast it.
+func (w Watch) LogDisk(task string) disk.LogDisk {
+	return disk.LogDisk{Disk: w.Disks.Merge().Of(disk.Log), Measured: w.At, History: w.History, Kept: w.KeptLog[task]}
+}
+
+// WithLogSpace returns w with a measurement in Growth and History. For afterApply, see [Growth.Add].
+func (w Watch) WithLogSpace(at time.Time, space disk.Space, afterApply bool) Watch {
+	rise := space.Used() - w.Growth.LastUsed
+	if afterApply {
+		rise = max(rise, 0)
+	}
+	w.History = w.History.Add(at, rise)
+	w.Growth = w.Growth.Add(at, space, afterApply)
+	return w
 }
 
 // HasChecked reports whether any attempt has had the subject among its [Watch.Subjects].

@@ -313,6 +313,7 @@ func (t *lockedTask) makeFinalPlan(ctx context.Context) {
 		return
 	}
 	res.facts.FinalPlan = new(r.newRound(ctx, j, proposed, j.check(proposed, t.shared)))
+	res.noteKeptLog(proposed.Plan)
 	if space := proposed.Plan.Space; space != nil && res.facts.EndsWithCommand() {
 		res.images = &space.Images
 	}

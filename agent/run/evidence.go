@@ -84,12 +84,14 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 	}
 	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) {
 		own := byTarget[request.Target.Name]
+		request.KeptLog = w.keptLogs(own)
 		if watch := w.watch(ctx, request); watch.Failures == 0 {
-			recordDisks(own, watch.Disks, true)
+			recordDisks(own, watch, true)
 			w.recordLateStop(own, watch)
 		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
 			_ = w.Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
-				recordDisks(own, w.measureDisks(ctx, own[0].job, cache).After(watch.Disks), true)
+				disks := w.measureDisks(ctx, own[0].job, cache).After(watch.Disks)
+				recordDisks(own, w.unrecordedWatch(ctx, own, disks), true)
 				return nil
 			})
 		}

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/preview"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -29,6 +30,7 @@ type result struct {
 	saved       *planfile.Task    // if the run saves its plan
 	copies      *copycheck.Needed // nil if the job has not observed a log with stores
 	images      *sdk.ImageHistory // what the plans have learned about media images
+	keptLog     *disk.KeptLog     // from the last plan; nil if no plan has judged the space
 	lacksRoom   int64             // the bytes that a step of the last plan of an apply needs, if it did not fit
 	shared      *targetState      // set in an apply
 	hadLease    bool              // the job has had the lease on its target, and so was no dry run
@@ -60,6 +62,20 @@ func (res *result) notePlan(j job, p proposal) {
 	if space := p.Plan.Space; space != nil && j.hasLogDisk() {
 		res.images = &space.Images
 	}
+	res.noteKeptLog(p.Plan)
+}
+
+// noteKeptLog keeps the forecast of a plan. The disk is measured at the end of the run, so after an
+// apply it already shows what the plan has removed.
+func (res *result) noteKeptLog(plan sdk.Plan) {
+	if plan.Space == nil || !res.job.hasLogDisk() {
+		return
+	}
+	kept := plan.Space.Kept
+	if res.facts.IsApply {
+		kept.Removable = 0
+	}
+	res.keptLog = &kept
 }
 
 // runJob is runTask with the error as one of the facts.

@@ -126,12 +126,12 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 	return request
 }
 
-// referToOptions replaces the remedies that would recommend "mqhk plan --need" in its own output.
-func referToOptions(results []result, log disk.Disk) {
+// referToOptions replaces the remedies of a full log that would recommend "mqhk plan --need" in its own output.
+func referToOptions(results []result) {
 	for _, res := range results {
 		t := res.record
 		for i, f := range t.Findings {
-			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog || f.Subject() == log.Subject()
+			isAboutLogDisk := f.Code == finding.LogFull && f.Object != finding.ActiveLog
 			if t.Reclaim != nil && !res.job.traits().Migrates && isAboutLogDisk {
 				t.Findings[i] = f.WithRemedy("Enlarge the disk, or use the options in this report. See docs/disk-full.md.")
 			}

@@ -108,7 +108,7 @@ func (r *runner) watchForPlan(ctx context.Context, j job, cache *querycache.Cach
 	measured, spaceErr := j.driver().(platform.SpaceReader).LogSpace(ctx, cache.View(), j.target)
 	now, timeErr := r.AgentTime(ctx, j.target)
 	if spaceErr == nil && timeErr == nil && measured.Size > 0 { // the plan reports a disk that cannot be measured
-		watch.Growth = watch.Growth.Add(now, measured, false)
+		watch = watch.WithLogSpace(now, measured, false)
 	}
 	return watch
 }

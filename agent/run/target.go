@@ -216,8 +216,10 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 	for i, res := range results {
 		results[i] = r.finish(ctx, res)
 	}
-	recordDisks(results, disks, r.isRecorded)
-	referToOptions(results, disks.Of(disk.Log))
+	if len(disks) > 0 {
+		recordDisks(results, watcher{r.Options}.unrecordedWatch(ctx, results, disks), r.isRecorded)
+	}
+	referToOptions(results)
 	if !r.isRecorded && r.Ledger != nil { // the warning that the next run will have
 		r.warnOfEndings(ctx, target, sidecar, results)
 	}

@@ -75,9 +75,9 @@ func (d Disk) lacksInodes() bool {
 	return (d.Has(Log) || d.Has(Data)) && d.Inodes.Total > 0 && d.judgedFreeInodes() <= limit
 }
 
-// ExcessToEndAlarm returns the bytes to free before a disk that is too full has no finding.
-func (d Disk) ExcessToEndAlarm(warningPercent int) int64 {
-	return max(d.Excess(max(Threshold(warningPercent)-maxMarginPercent-1, 0)), 0)
+// percentToEndAlarm returns the usage at which a disk that was too full has no finding.
+func percentToEndAlarm(warningPercent int) int {
+	return max(Threshold(warningPercent)-maxMarginPercent-1, 0)
 }
 
 // Threshold returns the usage from which a disk is too full.
@@ -111,12 +111,16 @@ func (d Disk) Subject() finding.Subject {
 	return finding.Subject{Code: finding.DiskFilling, Object: string(d.firstRole()) + finding.OtherDiskSuffix}
 }
 
-func (d Disk) filling(target, detail string) finding.Finding {
+func (d Disk) describeUsage() string {
 	text := fmt.Sprintf("%s is %d%% full, %s free", d.describe(), d.Percent(), humanize.Bytes(d.Free))
 	if len(d.Roles) > 1 || d.Name != "" && !d.Has(Log) && !d.Has(Data) {
 		text += " (" + d.RoleNames() + ")"
 	}
-	f := finding.New(finding.DiskFilling, "%s%s", text, detail).About(d.Subject().Object).WithUsage(float64(d.Percent()))
+	return text
+}
+
+func (d Disk) filling(target, detail string) finding.Finding {
+	f := finding.New(finding.DiskFilling, "%s%s", d.describeUsage(), detail).About(d.Subject().Object).WithUsage(float64(d.Percent()))
 	f.Remedy = cmp.Or(d.remedy(), f.Remedy)
 	if target == "" {
 		return f

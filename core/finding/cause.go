@@ -74,8 +74,8 @@ func always(_, _ Finding) bool { return true }
 
 func activeLogFull(cause, _ Finding) bool { return cause.Object == ActiveLog }
 
-func keptLogTakesRoom(cause, effect Finding) bool {
-	return cause.Object == HoldsAndNotes && !effect.WaitsForUnit()
+func lacksRoomOnLogDisk(cause, effect Finding) bool {
+	return !strings.HasSuffix(cause.Object, OtherDiskSuffix) && effect.Object == DiskSpace
 }
 
 func warningWithoutAuthority(cause, effect Finding) bool {

@@ -111,8 +111,8 @@ const Authority = "authority"
 // RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
 const RecoveryWindow = "recovery window"
 
-// HoldsAndNotes is the object of a [DiskFilling] finding that the log which they keep will not fit.
-const HoldsAndNotes = "holds and notes"
+// DiskSpace is the object of an [ImagesNotRecorded] finding that the images lack room, or would free none.
+const DiskSpace = "disk space"
 
 // Rollback is the object of a [LogFull] finding that MQ has rolled back a unit of work while one
 // of mqhk's commands was writing to the log.

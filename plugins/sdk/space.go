@@ -3,6 +3,7 @@ package sdk
 import (
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
 )
@@ -81,6 +82,8 @@ type SpacePlan struct {
 	Decision    space.Decision `json:"decision"`
 	Images      ImageHistory   `json:"images,omitzero"`
 	ImageOption *ImageOption   `json:"image_option,omitzero"`
+	// Kept lets the host forecast when the disk will be full, each time it measures the disk.
+	Kept disk.KeptLog `json:"kept,omitzero"`
 }
 
 // ImageOption says what media images would do if an operator recorded them after the deletes.

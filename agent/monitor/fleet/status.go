@@ -224,7 +224,11 @@ func (f *Fleet) openFindings(target mq.Target, tasks []expectedTask, e monitor.E
 	}
 	var findings []Finding
 	for _, open := range all {
-		findings = append(findings, f.describe(target, open, tasks))
+		described := f.describe(target, open, tasks)
+		if described.Subject() == e.Watch.Disks.Of(disk.Log).Subject() && open.Source.Task == "" {
+			_, described.checkedBy, _ = e.LogDiskAlarm() // only a run sees that a hold or a window has ended
+		}
+		findings = append(findings, described)
 	}
 	f.renewInstructions(target, findings)
 	return findings

@@ -25,6 +25,8 @@ const (
 	// rewriteAfter is how often the agent stores a watch that has not changed. Each write
 	// is synced, and a fleet can have thousands of targets.
 	rewriteAfter = 20 * time.Minute
+	// maxKeptLogAge is when the forecast of a task that no longer runs is forgotten. It allows for monthly runs.
+	maxKeptLogAge = 32 * 24 * time.Hour
 )
 
 // WatchRequest is the input of [Env.WatchTarget].
@@ -41,6 +43,8 @@ type WatchRequest struct {
 	ReadCopies  bool              // see record.Watch.CopiesRead
 	Images      *sdk.ImageHistory // if set, it replaces record.Watch.Images
 	Unreachable error             // if set, the target is not tried again
+	// KeptLog replaces the entries of its tasks in record.Watch.KeptLog.
+	KeptLog map[string]disk.KeptLog
 }
 
 // WatchTarget reads whether a target is running and has room, and records that in the
@@ -112,10 +116,34 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	if request.Images != nil {
 		watch.Images = *request.Images
 	}
+	watch.KeptLog = nextKeptLog(previous, watch, request.KeptLog, now)
 	if request.ReadCopies {
 		watch.CopiesRead = now
 	}
 	return watch
+}
+
+// nextKeptLog returns the value of watch.KeptLog after a run has planned some tasks, if any. It notes
+// which forecasts are critical, because those stay critical for longer.
+func nextKeptLog(previous, watch record.Watch, planned map[string]disk.KeptLog, now time.Time) map[string]disk.KeptLog {
+	all := map[string]disk.KeptLog{}
+	maps.Copy(all, previous.KeptLog)
+	for task, kept := range planned {
+		kept.At = now // the plugin may know only the target's clock
+		all[task] = kept
+	}
+	for task, kept := range all {
+		if kept.Duration == 0 || watch.Standby || now.Sub(kept.At) > maxKeptLogAge {
+			delete(all, task)
+			continue
+		}
+		log := watch.LogDisk(task)
+		log.Kept = kept
+		log.Kept.WasCritical = previous.LogDisk(task).IsCritical(now)
+		kept.WasCritical = log.IsCritical(now)
+		all[task] = kept
+	}
+	return all
 }
 
 // AbsoluteEstate returns where the clock of a simulated target is, even after it has left the configuration.
@@ -202,10 +230,11 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 		watch.JournalLocation = c.JournalLocation
 		if log.Name != watch.Disks.Of(disk.Log).Name {
 			watch.Growth = record.Growth{}
+			watch.History = disk.History{}
 		}
 	}
 	if log.Size > 0 {
-		watch.Growth = watch.Growth.Add(now, log.Space, afterApply)
+		watch = watch.WithLogSpace(now, log.Space, afterApply)
 	}
 	watch.StoreGrowth = maps.Clone(watch.StoreGrowth)
 	for _, d := range c.Disks {

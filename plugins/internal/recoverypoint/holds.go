@@ -1,16 +1,12 @@
 package recoverypoint
 
 import (
-	"fmt"
 	"math"
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/disk"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/space"
-	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -23,6 +19,7 @@ type holdForecast struct {
 	windowForecast
 	keeper string // describes the hold or note
 	hasEnd bool
+	from   recovery.Position // the oldest log that any hold or note keeps
 }
 
 func (p Planner) forecastHolds(logPerDay int64) holdForecast {
@@ -33,6 +30,7 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 	}
 	var forecast holdForecast
 	forecast.bytesPerDay = logPerDay
+	forecast.from = recovery.AfterLog
 	for _, required := range inventory.Required {
 		var keepsLog bool
 		switch required.Kind {
@@ -47,6 +45,9 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 		hasEnd := required.Kind == recovery.Hold && p.Request.Storage.HoldsEndIn > 0
 		if hasEnd {
 			wait = p.Request.Storage.HoldsEndIn
+		}
+		if keepsLog {
+			forecast.from = min(forecast.from, required.From)
 		}
 		if keepsLog && wait > forecast.wait {
 			forecast.wait = wait
@@ -148,37 +149,4 @@ func (p Planner) restartSegmentAt(at time.Time) string {
 		}
 	}
 	return ""
-}
-
-// holdFindings warns if the disk cannot take the log until a hold or note ends, and the images that
-// must be recorded before that log can be deleted.
-func (p Planner) holdFindings(forecast holdForecast, plan sdk.SpacePlan) []finding.Finding {
-	steps := plan.Decision
-	growth := forecast.growth()
-	var laterImages int64 // what they need beyond the space that the end of the hold or note frees
-	if !steps.Images.IsTaken() {
-		laterImages = plan.Images.Bytes
-		for _, s := range superfluousSegments(p.inventory()) {
-			laterImages = max(laterImages-s.Bytes, 0)
-		}
-	}
-	log := disk.New(disk.Log, "", disk.Space{Size: p.Disk.Size, Free: min(p.Disk.Free+steps.NetGain(), p.Disk.Size)}, nil)
-	lacking := growth + laterImages + log.Excess(finding.CriticalPercent)
-	if log.Size == 0 || growth == 0 || lacking <= 0 {
-		return nil
-	}
-
-	rate := humanize.Bytes(forecast.bytesPerDay)
-	reason := fmt.Sprintf("%s keeps the log until further notice; at %s a day, another week takes %s", forecast.keeper, rate, humanize.BytesUp(growth))
-	if forecast.hasEnd {
-		reason = fmt.Sprintf("%s keeps the log until about %s; at %s a day, that takes %s",
-			forecast.keeper, p.formatEnd(forecast.windowForecast), rate, humanize.BytesUp(growth))
-	}
-	if laterImages > 0 {
-		reason += fmt.Sprintf("; media images then need up to %s before that log can be deleted", humanize.BytesUp(plan.Images.Bytes))
-	}
-	name := p.Request.Target.Name
-	return []finding.Finding{log.Forecast(name, reason).About(finding.HoldsAndNotes).
-		WithRemedy("Enlarge the disk by at least %s, or lift the hold or end the note sooner; `mqhk hold list %[2]s` and `mqhk note list %[2]s` show them. "+
-			"See docs/concepts.md#images-under-a-hold-or-note.", humanize.BytesUp(lacking), name)}
 }

@@ -56,6 +56,10 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		}
 		plan.Findings = append(plan.Findings, f)
 	}
+	skipForSpace := func(isWarning bool, reason, remedy string) {
+		skip(isWarning, reason, remedy)
+		plan.Findings[len(plan.Findings)-1].Object = finding.DiskSpace
+	}
 	if reason := p.obstacle(); reason != "" {
 		skip(false, reason, "")
 		return false
@@ -79,7 +83,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		if p.inventory().Remover == recovery.ByManager {
 			remedy += "With LogManagement=Archive and a store, a note would not prevent the images. "
 		}
-		skip(isTight || lag.isAlarming, reason, remedy+seeOptions)
+		skipForSpace(isTight || lag.isAlarming, reason, remedy+seeOptions)
 		return true
 	}
 	if err != nil {
@@ -94,7 +98,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		// Log that waits for a save or a store has a warning of its own.
 		isOnlyHint := forecast.images.IsNoted || forecast.images.IsPinned || forecast.images.IsDelayed
 		if isOnlyHint && lag.isDue && afterRemovals.IsTight(step.Writes) {
-			skip(true, step.Reason, seeOptions)
+			skipForSpace(true, step.Reason, seeOptions)
 		} else {
 			skip(false, step.Reason, noActionNeeded)
 		}
@@ -104,7 +108,7 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	case space.Waits:
 		plan.Findings = append(plan.Findings, p.imagesPostponed(step.Reason, forecast.units.running, plan.Space.Images, isTight))
 	case space.NoRoom:
-		skip(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, seeOptions))
+		skipForSpace(true, step.Reason+"; "+describeQueues(forecast.queues), fmt.Sprintf("Enlarge the %s, or drain the deepest queues. %s", p.Storage, seeOptions))
 		// A queue manager that waits for copies frees space itself once it has them.
 		plan.Replan = plan.Replan || slices.ContainsFunc(plan.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindMarkArchived })
 	case space.Later:

@@ -92,8 +92,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	if p.Request.Config.Bool(sdk.SettingRecordImages) {
 		explainsLag = p.planImages(ctx, &plan, input)
 	}
-	plan.Findings = append(plan.Findings, p.holdFindings(holds, *plan.Space)...)
-	plan.Findings = append(plan.Findings, p.windowFindings(window, plan.Space.Decision)...)
+	plan.Space.Kept = p.keptLog(window, holds, *plan.Space, len(removals))
 	return plan, explainsLag
 }
 

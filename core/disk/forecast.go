@@ -1,0 +1,210 @@
+package disk
+
+import (
+	"fmt"
+	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/humanize"
+)
+
+const (
+	// A forecast is critical if the disk will be full within criticalWithin, and then stays critical
+	// while it will be full within stillCriticalWithin.
+	criticalWithin      = 24 * time.Hour
+	stillCriticalWithin = 36 * time.Hour
+	// maxForecast limits the forecast for log that is kept until further notice.
+	maxForecast = 365 * day
+
+	mebibyte = 1 << 20
+)
+
+// KeptLog describes the log that a recovery window, a hold or a note keeps on its disk, as one plan
+// has seen it. The zero value means that none of them does. Sizes are in bytes.
+type KeptLog struct {
+	Reason string    `json:"reason"` // says what keeps the log, and until when
+	At     time.Time `json:"at"`     // the time of the plan, from which the durations count
+
+	// Removable is what the plan would free, unless it has been applied.
+	Removable int64 `json:"removable,omitzero"`
+	// Releases says when mqhk may remove the rest of the present log, earliest first.
+	Releases []Release `json:"releases,omitzero"`
+	// Duration is the time until mqhk may remove new log too. If IsOpenEnded is set, that time is
+	// unknown, and Duration is at least a week.
+	Duration    time.Duration `json:"duration"`
+	IsOpenEnded bool          `json:"is_open_ended,omitzero"`
+	// ImageBytes is the room that media images need before the log can be removed.
+	ImageBytes int64 `json:"image_bytes,omitzero"`
+
+	// BytesPerDay is the growth on a usual day. At that rate, the usage of the disk reaches
+	// ExpectedUse before any log is released. ExpectedUse is 0 if the next nightly run frees log.
+	BytesPerDay int64 `json:"bytes_per_day,omitzero"`
+	ExpectedUse int64 `json:"expected_use,omitzero"`
+	// MaxBytesPerDay is the most that the log can have grown on one day. Other files cause the rest.
+	MaxBytesPerDay int64 `json:"max_bytes_per_day,omitzero"`
+
+	// WasCritical is set by the agent if the forecast was critical at the last measurement.
+	WasCritical bool `json:"was_critical,omitzero"`
+}
+
+// Release is log that mqhk may remove after some time.
+type Release struct {
+	After time.Duration `json:"after"`
+	Bytes int64         `json:"bytes"`
+}
+
+// LogDisk is the disk of a log, with all that says when it will be full.
+type LogDisk struct {
+	Disk
+	Measured time.Time
+	History  History
+	Kept     KeptLog
+}
+
+// Alarm is what is wrong with the space on the disk of a log.
+type Alarm struct {
+	finding.Finding
+	// need is the space to free now, and enlargement the space to add instead. The latter is 0 without a forecast.
+	need, enlargement int64
+	isOpenEnded       bool // the enlargement lasts only for some time
+}
+
+// Alarm returns the one alarm for a disk that is too full, or that the kept log will fill, or both.
+// warningPercent is as for [Disk.Judge].
+func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm, bool) {
+	if f, ok := l.Fault(target); ok { // deleting log is not its remedy
+		return Alarm{Finding: f}, true
+	}
+	f, isTooFull := l.Judge(target, warningPercent)
+	alarm := Alarm{Finding: f}
+	if !l.Has(Log) || l.Replica || l.Size == 0 {
+		return alarm, isTooFull
+	}
+	if isTooFull {
+		alarm.need = max(l.Excess(percentToEndAlarm(warningPercent)), 1)
+	}
+	isCritical := l.IsCritical(now)
+	if !isCritical && l.Kept.ExpectedUse <= l.Used()-l.Excess(finding.CriticalPercent) {
+		return alarm, isTooFull
+	}
+
+	if !isTooFull {
+		alarm.Finding = l.filling(target, "").WithSeverity(finding.Warning)
+	}
+	if isCritical {
+		alarm.Severity = finding.Critical
+	}
+	perDay := int64(l.busiestDay().total())
+	alarm.Message = fmt.Sprintf("%s, and grows by up to %s a day; %s", l.describeUsage(), humanize.Bytes(perDay), l.Kept.Reason)
+	if full := l.fullAt(l.Measured.Add(maxForecast)); !full.IsZero() {
+		alarm.Message = fmt.Sprintf("expected to be full at about %s: %s", full.UTC().Truncate(time.Minute).Format(time.RFC3339), alarm.Message)
+	}
+	if target != "" {
+		alarm.Finding = alarm.For(target)
+	}
+
+	// What the present policy frees is part of the forecast, so that alone must not count as enough.
+	roomForTwoDays := 2*perDay + l.Excess(finding.CriticalPercent)
+	alarm.need = max(alarm.need, roomForTwoDays, l.Kept.Removable+1)
+	alarm.isOpenEnded = l.Kept.IsOpenEnded
+	alarm.enlargement = max(sizeFor(l.peakUse(), finding.CriticalPercent)-l.Size, 1)
+	if isTooFull {
+		alarm.enlargement = max(alarm.enlargement, sizeFor(l.Used(), percentToEndAlarm(warningPercent))-l.Size)
+	}
+	return alarm, true
+}
+
+// IsForecast reports whether the kept log is part of the alarm.
+func (a Alarm) IsForecast() bool { return a.enlargement > 0 }
+
+// WithNextStep returns the finding with a remedy that leads to "mqhk plan --need".
+func (a Alarm) WithNextStep() finding.Finding {
+	return a.withRemedy(fmt.Sprintf("Run `mqhk plan --target {target} --need %dMiB`, which shows the ways to free space.", (a.need+mebibyte-1)/mebibyte))
+}
+
+// WithOptions returns the finding for the report of "mqhk plan --need" itself.
+func (a Alarm) WithOptions() finding.Finding {
+	return a.withRemedy("This report shows the ways to free space.")
+}
+
+func (a Alarm) withRemedy(step string) finding.Finding {
+	switch {
+	case a.need == 0:
+		return a.Finding
+	case !a.IsForecast():
+		return a.WithRemedy("%s Or enlarge the disk. Do not delete log by hand.", step)
+	}
+	step += fmt.Sprintf(" Enlarge the disk by at least %s if you take none of them.", humanize.BytesUp(a.enlargement))
+	if a.isOpenEnded {
+		step += " That is enough for another week."
+	}
+	return a.WithRemedy("%s Do not delete log by hand.", step)
+}
+
+// IsCritical reports whether the kept log will fill the disk so soon after now that a person is needed.
+func (l LogDisk) IsCritical(now time.Time) bool {
+	within := criticalWithin
+	if l.Kept.WasCritical {
+		within = stillCriticalWithin
+	}
+	return l.Size > 0 && l.History.coversDay() && !l.fullAt(now.Add(within)).IsZero()
+}
+
+// busiestDay returns the growth of the log on the busiest of the last seven days. If even that was
+// clearly less than on a usual day, as after holidays or a new installation, it returns a usual day.
+func (l LogDisk) busiestDay() dayProfile {
+	busiest := l.History.busiestDay().atMost(l.Kept.MaxBytesPerDay)
+	if busiest.total() < 0.75*float64(l.Kept.BytesPerDay) {
+		return evenDay(l.Kept.BytesPerDay)
+	}
+	return busiest
+}
+
+// fullAt returns when the disk is full if every day is like the busiest, and mqhk removes log as soon
+// as it may. The result is zero if that is after the limit.
+func (l LogDisk) fullAt(limit time.Time) time.Time {
+	if l.Kept.Duration == 0 {
+		return time.Time{}
+	}
+	if end := l.Kept.At.Add(l.Kept.Duration); !l.Kept.IsOpenEnded && end.Before(limit) {
+		limit = end
+	}
+	growth := l.busiestDay()
+	releases := l.Kept.Releases
+	free := float64(max(l.Free+l.Kept.Removable, 0))
+	for from := l.Measured; from.Before(limit); {
+		step := min(from.Truncate(time.Hour).Add(time.Hour).Sub(from), limit.Sub(from))
+		to := from.Add(step)
+		for len(releases) > 0 && l.Kept.At.Add(releases[0].After).Before(to) {
+			free += float64(releases[0].Bytes)
+			releases = releases[1:]
+		}
+		written := growth[from.UTC().Hour()] * step.Hours()
+		if written > free {
+			return from.Add(time.Duration(float64(step) * free / written))
+		}
+		free -= written
+		from = to
+	}
+	return time.Time{}
+}
+
+// peakUse returns the most bytes that will be in use if every day is like the busiest, and each
+// release waits a day for the next run.
+func (l LogDisk) peakUse() int64 {
+	perDay := max(l.busiestDay().total(), float64(l.Kept.BytesPerDay))
+	useBefore := func(after time.Duration, released int64) int64 {
+		wait := l.Kept.At.Add(after + day).Sub(l.Measured)
+		return l.Used() + int64(perDay*wait.Hours()/24) + l.Kept.ImageBytes - released
+	}
+	peak := l.Kept.ExpectedUse
+	released := l.Kept.Removable
+	for _, release := range l.Kept.Releases {
+		peak = max(peak, useBefore(release.After, released))
+		released += release.Bytes
+	}
+	return max(peak, useBefore(l.Kept.Duration, released))
+}
+
+// sizeFor returns the size of a disk of which so many bytes are less than the percentage.
+func sizeFor(bytes int64, percent int) int64 { return (bytes/int64(max(percent, 1)) + 1) * 100 }

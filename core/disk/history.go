@@ -1,0 +1,92 @@
+package disk
+
+import (
+	"slices"
+	"time"
+)
+
+const (
+	day = 24 * time.Hour
+	// historyHours are seven days and the hour that has begun.
+	historyHours = 7*24 + 1
+	// minHistory counts as a day of measurements. The second nightly run may start early.
+	minHistory = 20 * time.Hour
+)
+
+// History is the growth of a disk in each hour of the last seven days.
+type History struct {
+	Start time.Time `json:"start"` // the first measurement
+	End   time.Time `json:"end"`   // the last measurement
+	Hours []int64   `json:"hours"` // in bytes, oldest first; the last is the hour of End
+}
+
+// Add returns h with a measurement that has found so many more bytes in use than the one before.
+// The bytes are spread evenly over the time between the two.
+func (h History) Add(at time.Time, bytes int64) History {
+	elapsed := at.Sub(h.End)
+	if len(h.Hours) == 0 || elapsed < 0 {
+		return History{Start: at, End: at, Hours: []int64{0}}
+	}
+	newHours := int(at.Truncate(time.Hour).Sub(h.End.Truncate(time.Hour)) / time.Hour)
+	hours := slices.Concat(h.Hours, make([]int64, min(newHours, historyHours)))
+	hours = hours[max(len(hours)-historyHours, 0):]
+	if elapsed == 0 {
+		hours[len(hours)-1] += bytes
+	}
+	end := at
+	begin := at.Truncate(time.Hour)
+	for i := len(hours) - 1; i >= 0 && end.After(h.End); i-- {
+		part := min(end.Sub(begin), end.Sub(h.End))
+		hours[i] += int64(float64(bytes) * part.Seconds() / elapsed.Seconds())
+		end = begin
+		begin = begin.Add(-time.Hour)
+	}
+	return History{Start: h.Start, End: at, Hours: hours}
+}
+
+func (h History) coversDay() bool { return h.End.Sub(h.Start) >= minHistory }
+
+// busiestDay returns the 24 consecutive hours with the most growth. An hour in which the usage fell
+// counts as 0, because deleting old log does not make a day less busy.
+func (h History) busiestDay() dayProfile {
+	var latest, busiest dayProfile
+	first := h.End.Add(-time.Duration(len(h.Hours)-1) * time.Hour)
+	for i, bytes := range h.Hours {
+		latest[(first.UTC().Hour()+i)%len(latest)] = float64(max(bytes, 0))
+		if latest.total() > busiest.total() {
+			busiest = latest
+		}
+	}
+	return busiest
+}
+
+// dayProfile is the growth of a disk in bytes, by the hour of the day in UTC.
+type dayProfile [24]float64
+
+func evenDay(bytes int64) dayProfile {
+	var p dayProfile
+	for hour := range p {
+		p[hour] = float64(bytes) / float64(len(p))
+	}
+	return p
+}
+
+func (p dayProfile) total() float64 {
+	var total float64
+	for _, bytes := range p {
+		total += bytes
+	}
+	return total
+}
+
+// atMost returns p, scaled down if its total exceeds the limit.
+func (p dayProfile) atMost(limit int64) dayProfile {
+	total := p.total()
+	if total <= float64(limit) {
+		return p
+	}
+	for hour := range p {
+		p[hour] *= float64(limit) / total
+	}
+	return p
+}
