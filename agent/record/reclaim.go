@@ -1,14 +1,13 @@
 package record
 
 // Reclaim is the answer to "mqhk plan --need", which asks how to free a given amount of
-// space on a target. The answer is a list of steps. Each step gives up one more policy
-// setting or recovery guarantee, and so allows more segments to be deleted. It is
-// advice only and adds no actions to the plan.
+// space on a target. The answer is a list of steps, which the report calls options. The
+// operator takes one of them. It is advice only and adds no actions to the plan.
 type Reclaim struct {
 	Bytes    int64           `json:"bytes"`             // requested amount
-	Met      bool            `json:"met"`               // all steps together free at least Bytes
+	Met      bool            `json:"met"`               // some step frees at least Bytes
 	Blocked  string          `json:"blocked,omitempty"` // why all deletion is blocked; empty if it is not
-	Steps    []ReclaimStep   `json:"steps"`             // in order of increasing cost
+	Steps    []ReclaimStep   `json:"steps"`             // those that give up least come first
 	Retained []RetainedGroup `json:"retained"`          // segments that no step frees
 	// NoImages says why recording media images is not among the steps.
 	NoImages string `json:"no_images,omitempty"`
@@ -24,40 +23,48 @@ type Release struct {
 	Args    []string `json:"args"`     // the arguments of the mqhk command that ends it
 }
 
-// ReclaimStep describes the segments that one step frees in addition to those of the
-// earlier steps.
+// ReclaimStep is one way to free space. It builds on some of the earlier steps, and its edit and
+// commands include what it needs from them.
 type ReclaimStep struct {
-	// Cost names the policy setting or guarantee that the step gives up:
+	// Cost names what the step takes or gives up:
 	//   - nothing: the policy already allows the deletion
-	//   - images: media images are recorded; no recovery is affected
+	//   - images: media images are recorded
 	//   - limits: the limits on how many segments one run deletes
-	//   - min-age, recovery-window, keep-newest, margin: the retention setting of that name
-	//   - store: the policy allows the deletion once the segments can be archived
-	//   - unsaved: unneeded segments that were never saved are archived first
-	//   - media-recovery: media recovery then needs a restore first
-	Cost              string `json:"cost"`
-	Explanation       string `json:"explanation"`         // Cost as a sentence
+	//   - store: the log of the recovery window, and other log that waits for a copy, moves to a store
+	//   - media-recovery: the log for media recovery moves to a store too
+	//   - keep-newest, margin: the retention setting of that name
+	//   - delete-unsaved: unneeded segments are deleted without a copy
+	//   - recovery-window: recovery_window and min_age are shortened
+	Cost        string `json:"cost"`
+	Explanation string `json:"explanation"`        // what the step does, in sentences
+	GivesUp     string `json:"gives_up,omitempty"` // what is lost by it, in sentences
+	// UsableSince is the time after which a backup must have been started to be rolled forward after
+	// the step. It is empty if no recovery window then protects any backup.
+	UsableSince       string `json:"usable_since,omitempty"`
 	First             string `json:"first"`               // oldest segment
 	Last              string `json:"last"`                // newest segment
-	Segments          int    `json:"segments"`            // number of segments
+	Segments          int    `json:"segments"`            // how many it frees beyond the steps on which it builds
 	SegmentsToArchive int    `json:"segments_to_archive"` // how many of Segments must be archived first
-	Bytes             int64  `json:"bytes"`               // space that the step frees, less what images write; an unknown size counts as 0
-	TotalBytes        int64  `json:"total_bytes"`         // space freed, including earlier steps
+	Bytes             int64  `json:"bytes"`               // what it frees beyond those steps
+	TotalBytes        int64  `json:"total_bytes"`         // all space that it frees, less what media images write; an unknown size counts as 0
 	// SegmentsToDelete is how many of the step's segments, oldest first, must be deleted
 	// to reach Reclaim.Bytes. It is 0 if even all of them free too little, or if the
-	// earlier steps suffice.
+	// steps on which it builds suffice.
 	SegmentsToDelete int          `json:"segments_to_delete"`
-	Store            string       `json:"store,omitempty"`         // the task's store, if segments must be archived
+	Store            string       `json:"store,omitempty"`         // to which segments must be archived
 	Prerequisites    []string     `json:"prerequisites,omitempty"` // those that are not met
 	Settings         []string     `json:"settings,omitempty"`      // the changes to the task that this step needs
 	OtherTasks       []TaskChange `json:"other_tasks,omitempty"`   // the changes to other tasks that would still keep the segments
-	// Edit has the target blocks that make these changes, and says when to undo them. It is empty if no
-	// setting changes, or if a prerequisite is not met.
+	// Edit has the target blocks that make these changes. It is empty if no setting changes, or if a
+	// prerequisite is not met.
 	Edit string `json:"edit,omitempty"`
 	// NewPolicy is the policy that Edit adds, if the task is in a bundled policy.
-	NewPolicy string    `json:"new_policy,omitempty"`
-	Commands  []string  `json:"commands,omitempty"` // to run on the target before the policy is applied
-	Readiness Readiness `json:"readiness"`          // which recoveries can start at once after this and all earlier steps
+	NewPolicy string   `json:"new_policy,omitempty"`
+	Commands  []string `json:"commands,omitempty"` // to run on the target before the policy is applied
+	// AppliesFirst is set if the policy must also be applied before Commands, to make room for them.
+	AppliesFirst bool      `json:"applies_first,omitempty"`
+	Afterwards   string    `json:"afterwards,omitempty"` // what to keep and what to set back, in sentences
+	Readiness    Readiness `json:"readiness"`            // which recoveries can start at once after the step
 }
 
 // TaskChange is a change to the settings of a task.

@@ -4,8 +4,9 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
+	"time"
 
-	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -19,14 +20,12 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 	if reclaim == nil {
 		return
 	}
-	noun := segmentNoun(plan.Platform)
-	d.addSubheading(fmt.Sprintf("Options to free %s on %s (policy %s), lowest recovery impact first", humanize.Bytes(reclaim.Bytes), plan.Name, plan.Policy))
-	d.addParagraph(describeReclaim(*reclaim, noun))
-	steps := table{Header: []string{"option", humanize.Plural(noun), "count", "to archive", "frees", "total", "recoverable"}, Numeric: numeric(2, 3, 4, 5)}
+	d.addSubheading(fmt.Sprintf("Options to free %s on %s (policy %s), those that give up least first", humanize.Bytes(reclaim.Bytes), plan.Name, plan.Policy))
+	d.addParagraph(describeReclaim(*reclaim))
+	steps := table{Header: []string{"option", "removes up to", "frees", "enough", "usable backups"}, Numeric: numeric(2)}
 	for i, step := range reclaim.Steps {
-		worst := max(monitor.ScenarioRecoverability(step.Readiness.Restart), monitor.ScenarioRecoverability(step.Readiness.MediaRecovery))
-		steps.Rows = append(steps.Rows, append(row(optionName(i, step), formatRange(baseName(step.First), baseName(step.Last)), strconv.Itoa(step.Segments),
-			strconv.Itoa(step.SegmentsToArchive), humanize.Bytes(step.Bytes), humanize.Bytes(step.TotalBytes)), recoverabilityCell(worst)))
+		steps.Rows = append(steps.Rows, row(optionName(i, step), baseName(step.Last),
+			humanize.Bytes(step.TotalBytes), describeEnough(step, reclaim.Bytes), describeUsable(step)))
 	}
 	for _, f := range plan.Findings {
 		if f.Code == finding.RecoveryPointPinned {
@@ -37,7 +36,7 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 		d.addParagraph(plain("Media images are not an option: " + reclaim.NoImages + "."))
 	}
 	if len(reclaim.Steps) > 1 {
-		d.addParagraph(styled(toneDim, "Each option needs those before it. The actions in this report follow the current policy."))
+		d.addParagraph(styled(toneDim, "Take only one option: each includes what it needs from those before it. The actions in this report follow the current policy."))
 	}
 	d.addTable(steps)
 	for i, step := range reclaim.Steps {
@@ -64,18 +63,49 @@ func optionName(index int, step record.ReclaimStep) string {
 	return fmt.Sprintf("%d. %s", index+1, step.Cost)
 }
 
-// addOption says what one step gives up, and how to take it.
+func describeEnough(step record.ReclaimStep, goal int64) string {
+	switch {
+	case step.TotalBytes < goal:
+		return "no"
+	case len(step.Prerequisites) > 0:
+		return "not yet"
+	}
+	return "yes"
+}
+
+func describeUsable(step record.ReclaimStep) string {
+	since, err := time.Parse(time.RFC3339, step.UsableSince)
+	if err != nil {
+		return "only those with a note"
+	}
+	return "started after " + since.Format("2006-01-02 15:04 UTC")
+}
+
+// addOption says what one step gives up, how to take it, and what to do afterwards.
 func (o overview) addOption(d *document, plan record.Target, name string, step record.ReclaimStep) {
 	d.addSubheading("Option " + name)
-	d.addParagraph(plain(joinTexts("; archived to store ", "These "+humanize.Plural(segmentNoun(plan.Platform))+" are "+step.Explanation, step.Store) + "."))
+	d.addParagraph(plain(step.Explanation))
+	if step.GivesUp != "" {
+		d.addParagraph(plain(step.GivesUp))
+	}
 	for _, missing := range step.Prerequisites {
-		d.addParagraph(styled(toneError, "Prerequisite not met: "+missing))
+		sentence, example, _ := strings.Cut(missing, "\n")
+		d.addParagraph(styled(toneError, "Prerequisite not met: "+sentence))
+		d.addInstructions(example)
 	}
 	if len(step.Prerequisites) > 0 {
-		d.addParagraph(plain("Once that is corrected, look at the options again. See docs/disk-full.md."))
+		d.addParagraph(plain("Once that is corrected, look at the options again."))
 		return
 	}
 	d.addInstructions(step.Edit)
+	d.addCode(o.optionCommands(plan, step)...)
+	if step.Afterwards != "" {
+		d.addParagraph(plain("Afterwards: " + step.Afterwards))
+	}
+}
+
+// optionCommands returns the commands that take a step once its edit has been made.
+func (o overview) optionCommands(plan record.Target, step record.ReclaimStep) []string {
 	inv := o.invocation
 	switch {
 	case step.NewPolicy != "":
@@ -84,28 +114,35 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 	case len(inv.Policies) != 1: // one may be a file
 		inv.Policies = []string{plan.Policy}
 	}
-
+	target := []string{plan.Name}
 	isTranscript := slices.Contains(o.Run.Transcripts, plan.Name)
-	lines := slices.Clone(step.Commands)
-	if isTranscript && hasScript(plan) {
-		script := inv.line(append(inv.selection("plan", []string{plan.Name}), "--format", "script")...)
-		if len(step.Commands) > 0 {
-			script += "  # with a new transcript"
-		}
-		d.addCode(append(lines, script)...)
-		return
-	}
 
-	inv.Transcript = "" // a transcript cannot be applied
-	run := inv.selection("run", []string{plan.Name})
-	if plan.NeedsFirstRun {
-		lines = append(lines, inv.line(run...)+"  # the first run never deletes")
+	var lines []string
+	var apply, again string
+	if isTranscript && hasScript(plan) {
+		if step.Cost == recovery.CostWindow.String() { // otherwise a later run reports their log as lost
+			lines = append(lines, inv.line(inv.selection("run", target)...)+"  # records that the older backups are given up")
+		}
+		apply = inv.line(append(inv.selection("plan", target), "--format", "script")...)
+		again = apply + "  # with a new transcript"
+	} else {
+		inv.Transcript = "" // a transcript cannot be applied
+		if plan.NeedsFirstRun {
+			lines = append(lines, inv.line(inv.selection("run", target)...)+"  # the first run never deletes")
+		}
+		apply = inv.line(append(inv.selection("run", target), "--apply")...)
+		if isTranscript {
+			apply += "  # needs a connection"
+		}
+		again = apply
 	}
-	apply := inv.line(append(run, "--apply")...)
-	if isTranscript {
-		apply += "  # needs a connection"
+	switch {
+	case len(step.Commands) == 0:
+		return append(lines, apply)
+	case step.AppliesFirst:
+		lines = append(lines, apply)
 	}
-	d.addCode(append(lines, apply)...)
+	return slices.Concat(lines, step.Commands, []string{again})
 }
 
 // line returns an mqhk command with the same configuration and state directory.
@@ -130,24 +167,27 @@ func applyFreesNothing(rec record.Record) bool {
 }
 
 // describeReclaim states which step, if any, frees enough space.
-func describeReclaim(reclaim record.Reclaim, noun string) cell {
+func describeReclaim(reclaim record.Reclaim) cell {
 	if reclaim.Blocked != "" {
 		return styled(toneError, "DELETION BLOCKED for every step: "+reclaim.Blocked)
 	}
-	var total int64
-	for i, step := range reclaim.Steps {
-		total = step.TotalBytes
-		if step.SegmentsToDelete == 0 {
-			continue
+	isEnough := func(step record.ReclaimStep) bool { return step.TotalBytes >= reclaim.Bytes }
+	first := slices.IndexFunc(reclaim.Steps, isEnough)
+	if first < 0 {
+		var most int64
+		for _, step := range reclaim.Steps {
+			most = max(most, step.TotalBytes)
 		}
-		text := fmt.Sprintf("Option %d frees enough space", i+1)
-		if len(step.Prerequisites) > 0 {
-			text += " only once its prerequisites are met"
-		}
-		if step.SegmentsToDelete < step.Segments {
-			text += fmt.Sprintf(": it covers %s, of which the oldest %d would suffice", humanize.Count(step.Segments, noun), step.SegmentsToDelete)
-		}
-		return plain(text + ".")
+		return styled(toneError, "NOT ENOUGH: no option frees more than "+humanize.Bytes(most)+". Enlarge the disk, or see docs/disk-full.md.")
 	}
-	return styled(toneError, "NOT ENOUGH: all steps together free "+humanize.Bytes(total)+". Enlarge the disk, or see docs/disk-full.md.")
+
+	ready := slices.IndexFunc(reclaim.Steps, func(step record.ReclaimStep) bool { return isEnough(step) && len(step.Prerequisites) == 0 })
+	if ready < 0 {
+		return plain(fmt.Sprintf("Option %d would free enough space, but its prerequisite is not met.", first+1))
+	}
+	text := fmt.Sprintf("Option %d frees enough space", ready+1)
+	if first < ready {
+		text += fmt.Sprintf(". Option %d gives up less, so prefer it if you can meet its prerequisite", first+1)
+	}
+	return plain(text + ".")
 }

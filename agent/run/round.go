@@ -117,8 +117,10 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 	if len(r.Constraints(j.target)) > 0 { // the site relies on another policy
 		request.ModeEdit = finding.Set("mode", string(policies.Apply)).Temporary("When the disk has room again")
 	}
-	request.Edit = func(edits []finding.Edit) (editor.Plan, error) {
-		return r.Editor.Plan(editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: edits, OnlyRelax: true})
+	request.Edit = func(edits []finding.Edit, movesWindow bool) (editor.Plan, error) {
+		return r.Editor.Plan(editor.Request{
+			Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: edits, OnlyRelax: true, MovesWindow: movesWindow,
+		})
 	}
 	if !j.policy.Bundled {
 		request.PolicyFile = j.policy.At.File

@@ -56,6 +56,9 @@ func (o Options) describeStorage(ctx context.Context, j job, watch record.Watch)
 	request.CanArchive = j.copying == perform.CopiesWork && !o.storeChecker(j).IsExternal() &&
 		!finding.Has(o.storeChecker(j).Findings(ctx, logPath), finding.StoreUnusable)
 	request.SaveLibrary = settings.Library
+	if request.WantsOptions { // they may name a store for a task that has none
+		request.SaveLibrary = o.Stores[o.storeChecker(j).Offer(ctx, logPath, o.BytesToFree).Task.Store].Library
+	}
 	request.StoreOnDisk = o.storeChecker(j).IsOnLogDisk(logPath)
 	return request
 }

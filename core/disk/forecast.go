@@ -104,8 +104,8 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 	}
 
 	// What the present policy frees is part of the forecast, so that alone must not count as enough.
-	roomForTwoDays := 2*perDay + l.Excess(finding.CriticalPercent)
-	alarm.need = max(alarm.need, roomForTwoDays, l.Kept.Removable+1)
+	toEndCritical := perDay*int64(stillCriticalWithin/time.Hour)/24 - l.Free
+	alarm.need = max(alarm.need, toEndCritical, l.Kept.Removable+1)
 	alarm.isOpenEnded = l.Kept.IsOpenEnded
 	alarm.enlargement = max(sizeFor(l.peakUse(), finding.CriticalPercent)-l.Size, 1)
 	if isTooFull {

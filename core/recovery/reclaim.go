@@ -7,25 +7,24 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// Cost is what a step of [PlanReclaim] gives up. Higher values give up more.
+// Cost is what a step of [PlanReclaim] takes or gives up, in the order of the steps.
 type Cost uint8
 
-// Costs. Those up to CostMargin affect no restart or media recovery. MaxDeletes, MinAge and the
+// Costs. Those up to CostMediaRecovery give up no log that the rule keeps. MaxDeletes, Margin and the
 // other settings are fields of [RetentionRule].
 const (
 	CostNothing       Cost = iota // the rule already allows the deletion
 	CostImages                    // media images are recorded, which takes time and writes log
 	CostLimits                    // MaxDeletes and MaxPercent are lifted
-	CostMinAge                    // MinAge is lifted
-	CostWindow                    // RecoveryWindow is shortened
+	CostStore                     // the log that waits for a copy, and that of the window, moves to a store
+	CostMediaRecovery             // FastStartup: the log for media recovery moves there too
 	CostKeepNewest                // KeepNewest is lifted
 	CostMargin                    // Margin is lifted
-	CostStore                     // the rule allows the deletion after archiving, which must be made possible
-	CostUnsaved                   // unneeded segments that were never saved are archived first
-	CostMediaRecovery             // FastStartup: media recovery first needs segments restored from a store
+	CostDeleteUnsaved             // unneeded segments are deleted without a copy
+	CostWindow                    // RecoveryWindow and MinAge are shortened
 )
 
-var costNames = [...]string{"nothing", "images", "limits", "min-age", "recovery-window", "keep-newest", "margin", "store", "unsaved", "media-recovery"}
+var costNames = [...]string{"nothing", "images", "limits", "store", "media-recovery", "keep-newest", "margin", "delete-unsaved", "recovery-window"}
 
 // String returns the name used in reports.
 func (c Cost) String() string {
@@ -35,16 +34,24 @@ func (c Cost) String() string {
 	return ""
 }
 
-// Step lists the additional segments that become deletable at a given cost.
+// Step is one way to free space. It builds on some of the steps before it, and its Rule includes what
+// it needs from them. A step that gives something up builds on no step with a store, if it can do without.
 type Step struct {
 	Cost                Cost
-	Rule                RetentionRule    // the least relaxed rule that allows this step and all earlier ones
-	Segments            []SegmentID      // oldest first within each inventory; each is in only one step
+	Rule                RetentionRule    // the least relaxed rule that frees Total
+	Segments            []SegmentID      // what it frees beyond the steps on which it builds; oldest first within each inventory
 	ToArchive           int              // how many of Segments must be archived first
-	Bytes               int64            // bytes freed, less those that images write; unknown sizes count as 0
-	Total               int64            // bytes freed including earlier steps
+	Bytes               int64            // what it adds to the Total of the steps on which it builds
+	Total               int64            // the size of all segments that it frees, less what images write; unknown sizes count as 0
 	SegmentsToReachGoal int              // how many of Segments must be deleted to reach the goal; 0 unless this step reaches it
-	Recoverability      []Recoverability // for each inventory, which recoveries can start after this step and the earlier ones
+	Recoverability      []Recoverability // for each inventory, which recoveries can start afterwards
+
+	// These include the steps on which it builds.
+	Copies     []SegmentID // the segments to archive
+	FreedFirst int64       // the bytes that are deleted before the first of Copies is made
+	HasImages  bool        // media images must be recorded
+	// UsesStore is set if the step counts on a store that the rule may not have, or cannot use now.
+	UsesStore bool
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
@@ -59,66 +66,77 @@ type Retained struct {
 // ReclaimPlan is the result of [PlanReclaim].
 type ReclaimPlan struct {
 	Blocked  string     // why deletion is blocked in every step; empty if it is not
-	Steps    []Step     // steps that free something, by increasing cost
+	Steps    []Step     // steps that free something, those that give up least first
 	Retained []Retained // segments kept in any case, oldest first
-	Met      bool       // the steps together reach the goal
+	Met      bool       // some step reaches the goal
 }
 
 // ReclaimOptions says which steps are open to [PlanReclaim].
 type ReclaimOptions struct {
 	// CannotArchive is set if there is no usable store, or no room for a save file.
 	CannotArchive bool
-	// AfterImages has the inventories as media images of ImageBytes would leave them. It is nil
-	// if images would not fit or not help.
+	// AfterImages has the inventories as media images would leave them. It may be nil without images.
 	AfterImages []Inventory
-	ImageBytes  int64
+
+	// OffersImages is set if images of ImageBytes fit and help, so that they can be a step.
+	OffersImages bool
+	ImageBytes   int64
 	// ImageSegments is how many of the oldest segments a queue manager that removes them itself
 	// then releases.
 	ImageSegments int
-	// ImagesNeedLimitsLifted puts the images after the steps for the limits and the windows.
+	// ImagesNeedLimitsLifted is set if the images free log only once the limits and the window no longer keep it.
 	ImagesNeedLimitsLifted bool
+
+	// DueImageBytes is the size of the images that an apply records by itself, even if they free nothing,
+	// once it has freed DueImagesFrom bytes. They take some of the space that a step frees.
+	DueImageBytes, DueImagesFrom int64
 }
 
-// PlanReclaim reports how to free goal bytes while weakening the rule as little as
-// possible. Media images weaken nothing, so they follow what the rule already allows.
-// Each further step is the result of [Decide] with one more setting relaxed: first the
-// limits per run, then the windows, KeepNewest and Margin, then the handling of unsaved
-// segments, and finally the strategy, down to FastStartup. No step gives up the log that
-// the rule keeps on the system for a restart: the queue manager could not start on a full disk.
+// PlanReclaim lists the ways to free goal bytes. Each is the result of [Decide] with some settings relaxed.
+//
+// The first steps give up no log that the rule keeps: what the rule already allows, media images, no
+// limits per run, moving the log of the window to a store, and moving the log for media recovery there.
+// The other steps are for a site that cannot use a store: no spare segments, deleting unneeded segments
+// without a copy, and one shorter window. No step gives up the log that the rule keeps on the system for
+// a restart: the queue manager could not start on a full disk.
 //
 // A critical finding under the original rule blocks all steps, even if the disk is
 // filling up. Exceeding MaxPercent does not block them, because MaxPercent is one of the
 // limits to relax.
 //
 // PlanReclaim is advisory. Runs always apply the configured rule.
-//
-// A weaker strategy keeps fewer segments on the system and has a higher value:
-// Conservative < FastStartup < Aggressive.
 func PlanReclaim(inventories []Inventory, rule RetentionRule, goal int64, options ReclaimOptions) ReclaimPlan {
-	planner := reclaimPlanner{options: options, original: rule, inventories: inventories, goal: goal, freed: make([][]bool, len(inventories))}
-	for i, inv := range inventories {
-		planner.freed[i] = make([]bool, len(inv.Segments))
+	if _, blockedReason := decideAll(inventories, rule); blockedReason != "" {
+		return ReclaimPlan{Blocked: blockedReason}
 	}
-	for i, relaxed := range relaxations(inventories, rule, options) {
-		if relaxed.cost == CostImages {
-			inventories = options.AfterImages
-		}
-		deciders, blockedReason := decideAll(inventories, relaxed.rule)
-		if blockedReason != "" && i == 0 {
-			return ReclaimPlan{Blocked: blockedReason}
-		}
-		if blockedReason == "" {
-			planner.addStep(relaxed, inventories, deciders)
-		}
+	planner := reclaimPlanner{options: options, original: rule, inventories: inventories, goal: goal}
+
+	common := planner.extend(reclaimPath{rule: rule}, CostNothing)
+	if !options.ImagesNeedLimitsLifted {
+		common = planner.withImages(common, CostImages)
 	}
-	planner.collectRetained()
-	planner.plan.Met = planner.total >= goal
-	return planner.plan
+	common.rule.MaxDeletes = 0
+	common.rule.MaxPercent = 0
+	common = planner.withImages(planner.extend(common, CostLimits), CostImages)
+
+	withStore := planner.moveToStore(common)
+	withoutStore := planner.dropSpares(common)
+	if len(withoutStore.steps) == len(common.steps) { // the spares may be log that only a store frees
+		withStore = planner.dropSpares(withStore)
+	}
+	withoutStore = planner.shortenWindow(planner.deleteUnsaved(withoutStore))
+
+	steps := slices.Concat(withStore.steps, withoutStore.steps[len(common.steps):])
+	return ReclaimPlan{
+		Steps:    steps,
+		Retained: planner.retained(withStore, withoutStore),
+		Met:      max(withStore.total(), withoutStore.total()) >= goal,
+	}
 }
 
 // TightenedTo returns r with each setting of other that keeps more log on the system.
 func (r RetentionRule) TightenedTo(other RetentionRule) RetentionRule {
-	if other.Window() > 0 && !other.HasStore {
+	if r.keepsWindowOnSystem() || other.keepsWindowOnSystem() {
 		r.HasStore = false
 	}
 	r.Strategy = min(r.Strategy, other.Strategy)
@@ -140,8 +158,14 @@ func lowerLimit(a, b int) int {
 	return min(a, b)
 }
 
+// keepsWindowOnSystem reports whether the rule has a window whose log does not move to a store.
+func (r RetentionRule) keepsWindowOnSystem() bool { return r.Window() > 0 && !r.ArchivesWindow() }
+
 // RelaxedTo returns r with each setting that a [Step] with the rule relaxed has changed.
 func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
+	if relaxed.ArchivesWindow() {
+		r = r.withStore()
+	}
 	r.Strategy = max(r.Strategy, relaxed.Strategy)
 	r.Unsaved = max(r.Unsaved, relaxed.Unsaved)
 	r.Margin = min(r.Margin, relaxed.Margin)
@@ -157,77 +181,254 @@ func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
 	return r
 }
 
-// reclaimPlanner holds the working state of [PlanReclaim].
+// withStore returns the rule that protects the same backups as r, but keeps their log in a store.
+func (r RetentionRule) withStore() RetentionRule {
+	r.RecoveryWindow = r.Window()
+	r.MinAge = 0
+	r.HasStore = r.Window() > 0
+	if r.Unsaved == DeferUnsaved || r.keepsWindowOnSystem() {
+		r.Unsaved = SaveUnsaved
+	}
+	return r
+}
+
+// withWindow returns r with a window that is no longer than the given one.
+func (r RetentionRule) withWindow(window time.Duration) RetentionRule {
+	r.RecoveryWindow = min(r.RecoveryWindow, window)
+	r.MinAge = min(r.MinAge, window)
+	r.HasStore = r.HasStore && window > 0
+	return r
+}
+
+// reclaimPlanner holds the input of [PlanReclaim].
 type reclaimPlanner struct {
-	options      ReclaimOptions
-	original     RetentionRule
-	inventories  []Inventory
-	goal, total  int64      // bytes to free, and bytes freed by the steps so far
-	freed        [][]bool   // by inventory and segment: already in a step
-	lastDeciders []*decider // for each inventory, the verdicts under the latest rule that did not block deletion
-	plan         ReclaimPlan
+	options     ReclaimOptions
+	original    RetentionRule
+	inventories []Inventory
+	goal        int64
 }
 
-// relaxedRule is a rule with the cost of its latest relaxation.
-type relaxedRule struct {
-	cost Cost
-	rule RetentionRule
+// reclaimPath is a series of steps, each of which builds on the one before. The methods of
+// [reclaimPlanner] return a longer path, and leave the given one as it is.
+type reclaimPath struct {
+	rule      RetentionRule // with all relaxations so far, even those that have freed nothing
+	hasImages bool
+	usesStore bool
+
+	steps    []Step
+	freed    map[segmentPlace]bool
+	deciders []*decider // for each inventory, the verdicts under the latest rule that did not block deletion
 }
 
-// relaxations returns rule, followed by successively weaker rules.
-func relaxations(inventories []Inventory, rule RetentionRule, options ReclaimOptions) []relaxedRule {
-	weakest := weakestStrategy(inventories, rule)
-	rules := []relaxedRule{{CostNothing, rule}}
-	relax := func(cost Cost, applies bool, change func(*RetentionRule)) {
-		if applies {
-			change(&rule)
-			rules = append(rules, relaxedRule{cost, rule})
+func (p reclaimPath) total() int64 {
+	if len(p.steps) == 0 {
+		return 0
+	}
+	return p.steps[len(p.steps)-1].Total
+}
+
+// segmentPlace has the index of an inventory, and that of a segment in it.
+type segmentPlace struct{ inventory, segment int }
+
+func (p reclaimPlanner) moveToStore(path reclaimPath) reclaimPath {
+	path.usesStore = true
+	path.rule = path.rule.withStore()
+	path = p.extend(path, CostStore)
+	if path.rule.Strategy >= FastStartup || weakestStrategy(p.inventories, path.rule) < FastStartup {
+		return path
+	}
+	path.rule.Strategy = FastStartup
+	return p.extend(path, CostMediaRecovery)
+}
+
+func (p reclaimPlanner) dropSpares(path reclaimPath) reclaimPath {
+	if path.rule.KeepNewest > 0 {
+		path.rule.KeepNewest = 0
+		path = p.extend(path, CostKeepNewest)
+	}
+	if path.rule.Margin > 0 {
+		path.rule.Margin = 0
+		path = p.extend(path, CostMargin)
+	}
+	return path
+}
+
+// deleteUnsaved adds the step for unneeded segments that wait for a copy.
+func (p reclaimPlanner) deleteUnsaved(path reclaimPath) reclaimPath {
+	isWaiting := path.rule.Unsaved == DeferUnsaved || path.rule.Unsaved == SaveUnsaved && p.options.CannotArchive
+	if !isWaiting {
+		return path
+	}
+	path.rule.Unsaved = DeleteUnsaved
+	return p.extend(path, CostDeleteUnsaved)
+}
+
+// shortenWindow adds the longest window that reaches the goal. If none does, it adds the longest of
+// those that free the most.
+func (p reclaimPlanner) shortenWindow(path reclaimPath) reclaimPath {
+	best := path
+	for _, window := range shorterWindows(p.inventories, path.rule.Window()) {
+		if best.total() >= p.goal {
+			break
+		}
+		shorter := path
+		shorter.rule = path.rule.withWindow(window)
+		candidate := p.extend(shorter, CostWindow)
+		if window == 0 && candidate.total() < p.goal { // any other window keeps the log that images release
+			if withImages := p.withImages(shorter, CostWindow); withImages.total() > candidate.total() {
+				candidate = withImages
+			}
+		}
+		if candidate.total() > best.total() {
+			best = candidate
 		}
 	}
-	hasImages := options.AfterImages != nil
-	relax(CostImages, hasImages && !options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
-	relax(CostLimits, rule.MaxDeletes > 0 || rule.MaxPercent > 0, func(p *RetentionRule) {
-		p.MaxDeletes = 0
-		p.MaxPercent = 0
-	})
-	relax(CostMinAge, rule.MinAge > 0, func(p *RetentionRule) { p.MinAge = 0 })
-	for _, shorter := range shorterWindows(inventories, rule.RecoveryWindow) {
-		relax(CostWindow, true, func(p *RetentionRule) { p.RecoveryWindow = shorter })
-	}
-	relax(CostImages, hasImages && options.ImagesNeedLimitsLifted, func(*RetentionRule) {})
-	relax(CostKeepNewest, rule.KeepNewest > 0, func(p *RetentionRule) { p.KeepNewest = 0 })
-	relax(CostMargin, rule.Margin > 0, func(p *RetentionRule) { p.Margin = 0 })
-	relax(CostStore, options.CannotArchive, func(*RetentionRule) {})
-	relax(CostUnsaved, rule.Unsaved == DeferUnsaved, func(p *RetentionRule) { p.Unsaved = SaveUnsaved })
-	relax(CostMediaRecovery, rule.Strategy < FastStartup && FastStartup <= weakest, func(p *RetentionRule) { p.Strategy = FastStartup })
-	return rules
+	return best
 }
 
-// shorterWindows returns a few shorter windows, longest first, and then 0. Each is the longest that
-// releases its log, in whole days or, for a short window, hours.
+// withImages adds a step with media images, if the path has none yet and they free more than they write.
+func (p reclaimPlanner) withImages(path reclaimPath, cost Cost) reclaimPath {
+	if path.hasImages || !p.options.OffersImages {
+		return path
+	}
+	after := path
+	after.hasImages = true
+	after = p.extend(after, cost)
+	if after.total() <= path.total() {
+		return path
+	}
+	return after
+}
+
+// extend adds a step for the segments that the rule of a path frees beyond its earlier steps, if any.
+func (p reclaimPlanner) extend(path reclaimPath, cost Cost) reclaimPath {
+	inventories := p.inventories
+	if path.hasImages {
+		inventories = p.options.AfterImages
+	}
+	deciders, blockedReason := decideAll(inventories, path.rule)
+	if blockedReason != "" {
+		return path
+	}
+	path.deciders = deciders
+	removals := p.removals(path, deciders)
+	added := slices.DeleteFunc(slices.Clone(removals), func(r removal) bool { return path.freed[r.place] })
+	step := Step{Cost: cost, HasImages: path.hasImages, UsesStore: path.usesStore}
+	step.Total = sizeOf(removals) - p.imageBytes(path, sizeOf(removals))
+	step.Bytes = step.Total - path.total()
+	if len(added) == 0 || step.Bytes < 0 {
+		return path
+	}
+
+	path.freed = map[segmentPlace]bool{}
+	for _, r := range removals {
+		path.freed[r.place] = true
+		if r.needsCopy {
+			step.Copies = append(step.Copies, r.ID)
+		} else if len(step.Copies) == 0 {
+			step.FreedFirst += r.Bytes
+		}
+	}
+	total := step.Total - sizeOf(added)
+	for _, r := range added {
+		step.Segments = append(step.Segments, r.ID)
+		if r.needsCopy {
+			step.ToArchive++
+		}
+		total += r.Bytes
+		if step.SegmentsToReachGoal == 0 && path.total() < p.goal && total >= p.goal {
+			step.SegmentsToReachGoal = len(step.Segments)
+		}
+	}
+	for _, d := range deciders {
+		step.Recoverability = append(step.Recoverability, d.recoverability())
+	}
+	step.Rule = undoNeedlessRelaxations(inventories, path.rule, p.original)
+	path.steps = append(slices.Clip(path.steps), step)
+	return path
+}
+
+// removal is a segment that leaves the disk.
+type removal struct {
+	*Segment
+	place     segmentPlace
+	needsCopy bool
+}
+
+func sizeOf(removals []removal) (bytes int64) {
+	for _, r := range removals {
+		bytes += r.Bytes
+	}
+	return bytes
+}
+
+// removals returns all present segments that leave the disk under the verdicts of a path.
+func (p reclaimPlanner) removals(path reclaimPath, deciders []*decider) []removal {
+	var removals []removal
+	for manager, d := range deciders {
+		releasedByImages := 0
+		if path.hasImages && d.Remover != ByHousekeeper {
+			releasedByImages = p.options.ImageSegments
+		}
+		for i := range p.inventories[manager].Segments {
+			isFreed, needsCopy := d.frees(i)
+			if releasedByImages > 0 && d.isOnSystem(i) {
+				releasedByImages--
+				isFreed = true
+			}
+			if !isFreed {
+				continue
+			}
+			if needsCopy && p.options.CannotArchive && !path.usesStore {
+				break // segments are deleted oldest first
+			}
+			removals = append(removals, removal{&d.Segments[i], segmentPlace{manager, i}, needsCopy})
+		}
+	}
+	return removals
+}
+
+// imageBytes returns the space that media images take from the bytes that a path frees.
+func (p reclaimPlanner) imageBytes(path reclaimPath, freed int64) int64 {
+	if path.hasImages {
+		return p.options.ImageBytes
+	}
+	if p.options.DueImageBytes == 0 || freed < p.options.DueImagesFrom {
+		return 0
+	}
+	deciders, _ := decideAll(p.options.AfterImages, path.rule)
+	freedByImages := max(sizeOf(p.removals(path, deciders))-freed, 0)
+	return max(p.options.DueImageBytes-freedByImages, 0)
+}
+
+// frees reports whether segment i leaves the disk under its verdict, and whether it is archived first.
+// A queue manager that waits for copies removes an unneeded segment when it is told of the copy.
+func (d *decider) frees(i int) (isFreed, needsCopy bool) {
+	verdict := d.verdicts[i]
+	if verdict.Kind == Archive && verdict.Reason == reasonNotArchived {
+		return i < min(d.recoveryStart(Restart), d.recoveryStart(Media)), true
+	}
+	return verdict.Kind.Deletes(), verdict.Kind == ArchiveDelete
+}
+
+// shorterWindows returns the shorter windows that release more log, longest first. Each is the longest
+// that releases its log, in whole days or, for the last day, in hours. The last is 0.
 func shorterWindows(inventories []Inventory, window time.Duration) []time.Duration {
-	const maxChoices = 4
-	if window <= 0 {
-		return nil
-	}
-	unit := 24 * time.Hour
-	if window < 2*unit {
-		unit = time.Hour
-	}
+	const day = 24 * time.Hour
 	var all []time.Duration
-	longer := window
-	for shorter := (window - 1).Truncate(unit); shorter > 0; shorter -= unit {
+	for longer := window; longer > 0; {
+		unit := day
+		if longer < 2*day {
+			unit = time.Hour
+		}
+		shorter := (longer - 1).Truncate(unit)
 		releasesMore := func(inv Inventory) bool { return inv.Backups.keptFrom(shorter) > inv.Backups.keptFrom(longer) }
-		if slices.ContainsFunc(inventories, releasesMore) {
+		if shorter == 0 || slices.ContainsFunc(inventories, releasesMore) {
 			all = append(all, shorter)
 		}
 		longer = shorter
 	}
-	var choices []time.Duration
-	for group := range slices.Chunk(all, max((len(all)+maxChoices-1)/maxChoices, 1)) {
-		choices = append(choices, group[len(group)-1])
-	}
-	return append(choices, 0)
+	return all
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue
@@ -265,15 +466,18 @@ func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string)
 
 // undoNeedlessRelaxations restores each setting of the original rule whose relaxation
 // does not affect the deletions, so that the operator changes no more of the policy than
-// necessary.
+// necessary. It restores no window, because no step shortens one without need.
 func undoNeedlessRelaxations(inventories []Inventory, relaxed, original RetentionRule) RetentionRule {
 	deciders, _ := decideAll(inventories, relaxed)
 	for _, restore := range []func(*RetentionRule){
-		func(p *RetentionRule) { p.RecoveryWindow = original.RecoveryWindow },
-		func(p *RetentionRule) { p.Unsaved = original.Unsaved },
+		func(p *RetentionRule) {
+			// The log of the window must go on moving to the store when the strategy has been set back.
+			if p.Unsaved != SaveUnsaved || p.Window() == 0 || inventories[0].Remover != ByHousekeeper {
+				p.Unsaved = original.Unsaved
+			}
+		},
 		func(p *RetentionRule) { p.Margin = original.Margin },
 		func(p *RetentionRule) { p.KeepNewest = original.KeepNewest },
-		func(p *RetentionRule) { p.MinAge = original.MinAge },
 		func(p *RetentionRule) { p.MaxPercent = original.MaxPercent },
 		func(p *RetentionRule) { p.MaxDeletes = original.MaxDeletes },
 	} {
@@ -292,9 +496,10 @@ func undoNeedlessRelaxations(inventories []Inventory, relaxed, original Retentio
 // sameDeletions reports whether two results delete and archive the same segments.
 func sameDeletions(a, b []*decider) bool {
 	for m := range a {
-		for i, v := range a[m].verdicts {
-			w := b[m].verdicts[i]
-			if v.Kind != w.Kind && (v.Kind.Deletes() || w.Kind.Deletes()) {
+		for i := range a[m].verdicts {
+			isFreed, needsCopy := a[m].frees(i)
+			isFreedToo, needsCopyToo := b[m].frees(i)
+			if isFreed != isFreedToo || isFreed && needsCopy != needsCopyToo {
 				return false
 			}
 		}
@@ -302,56 +507,19 @@ func sameDeletions(a, b []*decider) bool {
 	return true
 }
 
-// addStep adds a step for the segments that a rule frees beyond the earlier steps.
-func (p *reclaimPlanner) addStep(relaxed relaxedRule, inventories []Inventory, deciders []*decider) {
-	step := Step{Cost: relaxed.cost, Total: p.total}
-	wasMet := p.total >= p.goal
-	if step.Cost == CostImages {
-		step.Bytes = -p.options.ImageBytes
-		step.Total += step.Bytes
-	}
-	for manager, d := range deciders {
-		for i, s := range p.inventories[manager].Segments {
-			isReleased := step.Cost == CostImages && d.Remover != ByHousekeeper && d.isOnSystem(i) && len(step.Segments) < p.options.ImageSegments
-			if !d.verdicts[i].Kind.Deletes() && !isReleased || p.freed[manager][i] {
-				continue
-			}
-			if d.verdicts[i].Kind == ArchiveDelete && p.options.CannotArchive && step.Cost < CostStore {
-				break // segments are deleted oldest first
-			}
-			p.freed[manager][i] = true
-			alreadyMet := wasMet || step.Total >= p.goal
-			step.Segments = append(step.Segments, s.ID)
-			step.Bytes += s.Bytes
-			step.Total += s.Bytes
-			if d.verdicts[i].Kind == ArchiveDelete {
-				step.ToArchive++
-			}
-			if !alreadyMet && step.Total >= p.goal {
-				step.SegmentsToReachGoal = len(step.Segments)
-			}
-		}
-		step.Recoverability = append(step.Recoverability, d.recoverability())
-	}
-	p.lastDeciders = deciders
-	if len(step.Segments) > 0 {
-		p.total = step.Total
-		step.Rule = undoNeedlessRelaxations(inventories, relaxed.rule, p.original)
-		p.plan.Steps = append(p.plan.Steps, step)
-	}
-}
-
-// collectRetained groups the segments that no step frees by reason. Each operator's hold
+// retained groups the segments that neither path frees by their reason in the first. Each operator's hold
 // gets its own group, because it can be released separately.
-func (p *reclaimPlanner) collectRetained() {
+func (p reclaimPlanner) retained(first, second reclaimPath) []Retained {
 	type key struct {
 		manager, reason, hold string
 		needed                bool
 	}
+	var retained []Retained
 	groups := make(map[key]int)
-	for manager, d := range p.lastDeciders {
+	for manager, d := range first.deciders {
 		for i, s := range p.inventories[manager].Segments {
-			if p.freed[manager][i] || s.State == Absent {
+			place := segmentPlace{manager, i}
+			if first.freed[place] || second.freed[place] || s.State == Absent {
 				continue
 			}
 			v := d.verdicts[i]
@@ -362,14 +530,15 @@ func (p *reclaimPlanner) collectRetained() {
 			}
 			index, ok := groups[k]
 			if !ok {
-				index = len(p.plan.Retained)
+				index = len(retained)
 				groups[k] = index
-				p.plan.Retained = append(p.plan.Retained, Retained{Verdict: v, Needed: k.needed, First: s.ID})
+				retained = append(retained, Retained{Verdict: v, Needed: k.needed, First: s.ID})
 			}
-			group := &p.plan.Retained[index]
+			group := &retained[index]
 			group.Last = s.ID
 			group.Segments++
 			group.Bytes += s.Bytes
 		}
 	}
+	return retained
 }

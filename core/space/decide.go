@@ -336,6 +336,18 @@ func (i Images) areWorthwhile(isTight bool) bool {
 	return !isTight || i.hasEnoughNewLog()
 }
 
+// RoomWhenDue returns the free space from which [Decide] takes images that are due, although they make
+// no room. It errs on the low side. It returns false if they are not taken with any free space.
+func (i Images) RoomWhenDue(disk Disk) (int64, bool) {
+	switch {
+	case !i.IsDue || !i.areWorthwhile(false) || i.RollbackRisk != "":
+		return 0, false
+	case i.areWorthwhile(true):
+		return i.Bytes, true
+	}
+	return max(i.Bytes, disk.percent(100-disk.WarningPercent)) + disk.Growth, true
+}
+
 func (i Images) hasEnoughNewLog() bool { return i.NewLog/minNewLogFactor >= i.Bytes }
 
 // activeLogObjection says why the active log lacks room for the images, or returns "". IBM does not

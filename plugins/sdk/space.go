@@ -93,4 +93,9 @@ type ImageOption struct {
 	OldestUnit string   `json:"oldest_unit,omitzero"` // see [space.AfterImages]
 	// NeedsLimitsLifted is set if they help only without the recovery window and the limits of the task.
 	NeedsLimitsLifted bool `json:"needs_limits_lifted,omitzero"`
+
+	// DueBytes is the likely size of the images that the task records by itself as soon as DueFromFree
+	// bytes are free, even if they free nothing. It is 0 if it records none.
+	DueBytes    int64 `json:"due_bytes,omitzero"`
+	DueFromFree int64 `json:"due_from_free,omitzero"`
 }

@@ -49,6 +49,7 @@ type site struct {
 	mu   sync.Mutex
 	open map[string]map[[3]string]notify.Event // sent and not resolved, by channel
 	text string                                // of the last message to the chat
+	told []notify.Event                        // all events that the chat has received
 }
 
 func newSite(t *testing.T) *site {
@@ -120,13 +121,19 @@ func (s *site) do(script string) string {
 // awaitScheduledRun lets the agent make its next run. The agent starts shortly before that,
 // because a day of watches and rechecks is slow.
 func (s *site) awaitScheduledRun() {
+	now := s.now()
+	const start = time.Hour + 59*time.Minute
+	next := now.Add(-start).Truncate(s.period).Add(s.period + start)
+	s.Log(s.do(fmt.Sprintf("sim advance %s; ? sim advance --agent 5m", next.Sub(now))))
+}
+
+// now returns the simulated time.
+func (s *site) now() time.Time {
 	estate, err := sim.OpenReadOnly(s.Context(), s.path("estate"))
 	s.check(err)
 	now := estate.Now()
 	s.check(estate.Close(s.Context()))
-	const start = time.Hour + 59*time.Minute
-	next := now.Add(-start).Truncate(s.period).Add(s.period + start)
-	s.Log(s.do(fmt.Sprintf("sim advance %s; ? sim advance --agent 5m", next.Sub(now))))
+	return now
 }
 
 // ServeHTTP is the webhook.
@@ -140,6 +147,7 @@ func (s *site) ServeHTTP(_ http.ResponseWriter, r *http.Request) {
 	if r.URL.Path == chat {
 		s.Log(m.Text)
 		s.text = m.Text
+		s.told = append(s.told, m.Events...)
 	}
 	for _, e := range m.Events {
 		if key := [3]string{e.Task, string(e.Code), e.Object}; e.Type == policies.OnResolved {

@@ -42,6 +42,10 @@ type Request struct {
 	// OnlyRelax keeps an edit from making the recovery window of Task longer. The other retention
 	// settings are never changed so that they keep more.
 	OnlyRelax bool
+	// MovesWindow is set if the edits let the log of the recovery window move to a store. They then also
+	// apply to each other task whose window would keep that log on the system, and no window gets
+	// shorter: a task that loses its min_age gets that time as its recovery_window.
+	MovesWindow bool
 }
 
 // Plan is the answer to a [Request].
@@ -49,7 +53,9 @@ type Plan struct {
 	// Instructions are the lines for the operator; see [finding.Paragraphs]. They are empty if the
 	// configuration already has the values.
 	Instructions string
-	Changes      []Change
+	// Undo has the sentences that say when to set earlier values back, if any. They end the Instructions.
+	Undo    string
+	Changes []Change
 	// NewPolicy is the name of the policy to write, if the task is in a bundled one.
 	NewPolicy string
 }
@@ -101,6 +107,9 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	for _, instance := range instances {
 		plan.Changes = append(plan.Changes, e.changesOn(instance, own, r)...)
 	}
+	if r.MovesWindow {
+		plan.Changes = e.withWindowsKept(plan.Changes)
+	}
 	if len(plan.Changes) == 0 {
 		return plan, nil
 	}
@@ -126,7 +135,9 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	if e.HasOtherHosts || len(r.SameLog) > 0 || r.Target.HACluster {
 		lines = append(lines, fmt.Sprintf("If mqhk runs on several hosts for %s, edit the files on all of them.", r.Target.ManagerName()))
 	}
-	plan.Instructions = strings.Join(append(lines, undoSentences(plan.Changes)...), "\n")
+	undo := undoSentences(plan.Changes)
+	plan.Undo = strings.Join(undo, "\n")
+	plan.Instructions = strings.Join(append(lines, undo...), "\n")
 	return plan, nil
 }
 
@@ -222,7 +233,7 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	for _, edit := range edits {
 		keepsMore, isRetention := compareRetention(own.RetentionRule(), edit)
 		mayLengthen := edit.Setting == "recovery_window" && !r.OnlyRelax
-		if keepsMore || !isRetention || mayLengthen {
+		if keepsMore || !isRetention || mayLengthen || r.MovesWindow && holdsWindowBack(own, edit) {
 			changes = append(changes, e.change(instance, own, edit)...)
 		}
 	}
@@ -246,9 +257,34 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 		}
 		for _, other := range others {
 			binds := other.isInModeApply() || isWindow(edit) && windowsBind
-			if keepsMore, _ := compareRetention(other.RetentionRule(), edit); binds && keepsMore {
+			keepsMore, _ := compareRetention(other.RetentionRule(), edit)
+			if binds && (keepsMore || r.MovesWindow && other.window() > 0 && holdsWindowBack(other, edit)) {
 				changes = append(changes, e.change(instance, other, edit)...)
 			}
+		}
+	}
+	return changes
+}
+
+// holdsWindowBack reports whether a task needs an edit before the log of a window can move to a store.
+func holdsWindowBack(t policyTask, edit finding.Edit) bool {
+	switch edit.Setting {
+	case "store":
+		return t.Store == ""
+	case "unsaved":
+		return t.Strategy == recovery.Conservative
+	}
+	return false
+}
+
+// withWindowsKept gives each task whose min_age changes a recovery_window that protects the same backups.
+func (e Editor) withWindowsKept(changes []Change) []Change {
+	for _, c := range changes {
+		setsWindow := func(other Change) bool {
+			return other.Setting == "recovery_window" && other.Target.Name == c.Target.Name && other.Policy.At == c.Policy.At && other.Task.Name == c.Task.Name
+		}
+		if c.Setting == "min_age" && c.Task.MinAge > c.Task.RecoveryWindow && !slices.ContainsFunc(changes, setsWindow) {
+			changes = append(changes, e.change(c.Target, policyTask{c.Policy, c.Task}, finding.Set("recovery_window", c.Task.MinAge))...)
 		}
 	}
 	return changes
@@ -376,8 +412,9 @@ func compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore
 	case "strategy":
 		strategy, _ := recovery.ParseStrategy(text)
 		return rule.Strategy < strategy, true
-	case "unsaved": // a task that saves the segments does not keep them
-		return rule.Unsaved == recovery.DeferUnsaved, true
+	case "unsaved":
+		unsaved, _ := recovery.ParseUnsaved(text)
+		return rule.Unsaved < unsaved, true
 	}
 	return false, false
 }

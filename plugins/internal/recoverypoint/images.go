@@ -226,6 +226,29 @@ func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageO
 	return option
 }
 
+// addDueImages adds to an option what the task's own images will write once there is room for them.
+func (p Planner) addDueImages(ctx context.Context, option *sdk.ImageOption, input space.Input, history sdk.ImageHistory) {
+	if !p.Request.Config.Bool(sdk.SettingRecordImages) || p.obstacle() != "" {
+		return
+	}
+	forecast, err := p.forecast(ctx, input, p.mediaLag(), history)
+	if err != nil {
+		return
+	}
+	room, isDue := forecast.images.RoomWhenDue(p.Disk)
+	if !isDue {
+		return
+	}
+	// The estimate is an upper bound. To count it would make a shorter window give up more backups.
+	likely := forecast.images.Content
+	if history.Measured != nil {
+		likely = max(likely, history.Measured.Bytes)
+	}
+	option.DueBytes = min(likely, forecast.images.Bytes)
+	option.DueFromFree = room
+	option.OldestUnit = forecast.units.long.Segment
+}
+
 func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *sdk.ImageOption {
 	leftOut := func(reason string) *sdk.ImageOption {
 		return &sdk.ImageOption{Step: space.Step{Verdict: space.Useless, Reason: reason}}

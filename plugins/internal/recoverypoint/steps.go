@@ -87,6 +87,7 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 
 	if p.Request.Storage.WantsOptions {
 		plan.Space.ImageOption = p.imageOption(ctx, input)
+		p.addDueImages(ctx, plan.Space.ImageOption, input, history)
 		plan.Findings = append(plan.Findings, p.unitFindings(ctx)...)
 	}
 	if p.Request.Config.Bool(sdk.SettingRecordImages) {

@@ -1,0 +1,278 @@
+package advice
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/agent/internal/editor"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/core/space"
+	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// describeStep returns a step as the operator sees it.
+func (r Request) describeStep(ctx context.Context, step recovery.Step) record.ReclaimStep {
+	entry := record.ReclaimStep{
+		Cost:  step.Cost.String(),
+		First: step.Segments[0].String(), Last: step.Segments[len(step.Segments)-1].String(),
+		Segments: len(step.Segments), SegmentsToArchive: step.ToArchive, SegmentsToDelete: step.SegmentsToReachGoal,
+		Bytes: step.Bytes, TotalBytes: step.Total, Readiness: account.WorstReadiness(step.Recoverability),
+	}
+	if len(step.Copies) > 0 {
+		logPath := r.Gate.LocalLogPath(r.Task.Target, r.Snapshot.Directory)
+		store := storecheck.Checker{Env: r.Env, Task: r.Task}.Offer(ctx, logPath, r.Bytes)
+		entry.Store = store.Task.Store
+		entry.Prerequisites = r.storeObstacles(ctx, store, logPath, step)
+	}
+	entry.Prerequisites = append(entry.Prerequisites, r.otherTaskObstacles(step)...)
+
+	// An apply records the images itself if they are in its plan. A plan from a transcript ends after its first round.
+	if step.HasImages && (r.IsTranscript || !r.Plan.Space.Decision.Images.IsTaken()) {
+		entry.Commands = r.imageOption().Commands
+		entry.AppliesFirst = step.Total != step.Bytes || step.Cost != recovery.CostImages
+	}
+	usableSince := recovery.WindowOf(r.Snapshot.Inventories, step.Rule).UsableSince
+	if !usableSince.IsZero() {
+		usableSince = usableSince.Add(time.Minute - 1).UTC().Truncate(time.Minute) // an earlier time would promise too much
+		entry.UsableSince = usableSince.Format(time.RFC3339)
+	}
+	entry.Explanation = r.explain(step, entry.Store)
+	entry.GivesUp = r.describeLoss(step, usableSince)
+	r.addEdit(&entry, step)
+	return entry
+}
+
+// explain says what a step does.
+func (r Request) explain(step recovery.Step, storeName string) string {
+	store := "a store"
+	if storeName != "" {
+		store = "store " + storeName
+	}
+	var text string
+	switch step.Cost {
+	case recovery.CostNothing:
+		text = "Remove the log that the policy no longer keeps on the disk."
+	case recovery.CostImages:
+		text = "Record new media images, which fit, and remove the log that they make unnecessary."
+	case recovery.CostLimits:
+		text = "Lift the limits on what one run deletes. They protect against wrong recovery points, so check the recovery points first."
+	case recovery.CostStore:
+		text = fmt.Sprintf("Move the log that waits for a copy to %s.", store)
+		if step.Rule.Window() > 0 {
+			text = fmt.Sprintf("Move the log of the recovery window to %s.", store)
+		}
+	case recovery.CostMediaRecovery:
+		text = fmt.Sprintf("Move all log that a restart does not need to %s. Until there are new media images, a media recovery must first restore that log.", store)
+	case recovery.CostKeepNewest:
+		text = "Delete the log that only keep_newest keeps."
+	case recovery.CostMargin:
+		text = "Delete the log that only margin keeps."
+	case recovery.CostDeleteUnsaved:
+		text = "Delete the log that waits for a copy, but that neither a recovery nor the recovery window needs."
+	case recovery.CostWindow:
+		text = fmt.Sprintf("The edit below shortens the recovery window from %s to %s.", humanize.Duration(r.Rule.Window()), humanize.Duration(step.Rule.Window()))
+	}
+	if len(step.Copies) > 0 {
+		text += " Log in a store needs room on the disk again before a backup can be rolled forward. The copies stay until they are pruned."
+	}
+	return text
+}
+
+// describeLoss says what a step gives up, including the steps on which it builds.
+func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string {
+	const (
+		layout = "2006-01-02 15:04 UTC"
+		note   = "To keep a backup, first add its note with `mqhk note data-backup %s TEXT --segment NAME`, and look at the options again. " +
+			"NAME is the oldest segment that the backup needs; see docs/guides/backups.md#notes."
+	)
+	var text string
+	switch window := step.Rule.Window(); {
+	case window == 0:
+		text = "Without a recovery window, this gives up every backup that has no note. " + fmt.Sprintf(note, r.Task.Target.Name)
+	case usableSince.IsZero():
+		text = "mqhk cannot say which backups can be rolled forward; see the findings."
+	case window < r.Rule.Window():
+		text = fmt.Sprintf("This gives up the backups that were started before %s and have no note: they can never be rolled forward. "+
+			"Later backups remain usable until they are %s old.", usableSince.Format(layout), humanize.Duration(window))
+	default:
+		text = fmt.Sprintf("This gives up no backup of the recovery window: those started after %s remain usable.", usableSince.Format(layout))
+	}
+	if step.Rule.Unsaved == recovery.DeleteUnsaved && r.Rule.Unsaved != recovery.DeleteUnsaved {
+		text += " No copy of the deleted log will exist."
+	}
+	return text
+}
+
+const howToDeclareStore = "no store is declared to which mqhk can copy log. Create a directory on another disk that only mqhk's user can read, " +
+	"and declare it in a file of the configuration, outside any policy:\n" +
+	finding.CodeIndent + "store \"vault\" {\n" +
+	finding.CodeIndent + "  kind = \"directory\"\n" +
+	finding.CodeIndent + "  path = \"/backup/mqhk\"\n" +
+	"%s" +
+	finding.CodeIndent + "}"
+
+// storeObstacles says why the copies of a step cannot be made.
+func (r Request) storeObstacles(ctx context.Context, store storecheck.Checker, logPath string, step recovery.Step) []string {
+	if store.Task.Store == "" && r.Task.Driver.Traits().UsesSaveFiles {
+		return []string{fmt.Sprintf(howToDeclareStore, finding.CodeIndent+"  library = \"MQHKSAVF\" # a library for save files, best in another ASP\n")}
+	}
+	if store.Task.Store == "" {
+		return []string{fmt.Sprintf(howToDeclareStore, "")}
+	}
+	if obstacles := store.Obstacles(ctx, logPath); len(obstacles) > 0 {
+		return obstacles
+	}
+
+	var obstacles []string
+	var bytes int64
+	for _, id := range step.Copies {
+		segment, _ := r.Snapshot.Segment(id)
+		bytes += segment.Bytes
+	}
+	for _, f := range store.RoomFindings(ctx, r.Plan, len(step.Copies), bytes) {
+		obstacles = append(obstacles, f.Text(r.Task.Target.Name)+"; enlarge or prune it first")
+	}
+	if why := r.stagingObstacle(step); why != "" {
+		obstacles = append(obstacles, why)
+	}
+	return obstacles
+}
+
+// stagingObstacle says why the disk would lack room to archive the segments of a step, or returns "".
+func (r Request) stagingObstacle(step recovery.Step) string {
+	if r.Plan.Space == nil {
+		return ""
+	}
+	input := space.Input{Disk: r.Plan.Space.Disk}
+	input.Disk.Free += step.FreedFirst
+	for _, id := range step.Copies {
+		segment, _ := r.Snapshot.Segment(id)
+		input.Removals = append(input.Removals, space.Removal{Bytes: segment.Bytes, NeedsCopy: true})
+	}
+	if rest := space.Decide(input).ArchiveRest; rest.Verdict == space.NoRoom {
+		return rest.Reason + "; " + input.Disk.Staging.Alternatives()
+	}
+	return ""
+}
+
+// otherTaskObstacles names the policies that would keep segments of a step, even after its edit.
+func (r Request) otherTaskObstacles(step recovery.Step) []string {
+	snap := r.Snapshot
+	if step.HasImages {
+		snap.Inventories = r.afterImages()
+	}
+	var obstacles []string
+	for _, c := range r.Task.Constraints[1:] { // the first is the task's own
+		if c.IsWindowOnly || snap.Inventories[0].Remover != recovery.ByHousekeeper { // the step shortens that window, or deletes nothing
+			continue
+		}
+		c.Rule = c.Rule.RelaxedTo(step.Rule)
+		verdicts := recovery.GuardFor(snap.Decide(c.Retention()))
+		if slices.ContainsFunc(step.Segments, func(id recovery.SegmentID) bool {
+			segment, _ := snap.Segment(id)
+			return verdicts.AllowOnceArchived(id, segment.Fingerprint) != nil
+		}) {
+			obstacles = append(obstacles, "policy "+c.Policy+", which also applies to this target, retains some of them")
+		}
+	}
+	return obstacles
+}
+
+// addEdit completes the entry of a step with the changes that lead to its rule. A step whose prerequisites
+// are not met gets no block, because the block would free nothing, and might be invalid.
+func (r Request) addEdit(entry *record.ReclaimStep, step recovery.Step) {
+	edits := editsBetween(r.Rule, step)
+	if step.UsesStore && entry.Store != "" {
+		edits = slices.Insert(edits, 0, finding.Set("store", entry.Store))
+	}
+	isBundled := r.PolicyFile == ""
+	if !r.IsTranscript && (r.IsInModePlan || isBundled && len(edits) > 0) {
+		edits = append(edits, r.ModeEdit)
+	}
+	var plan editor.Plan
+	var err error
+	if len(edits) > 0 {
+		plan, err = r.Edit(edits, step.UsesStore && step.Rule.Window() > 0)
+	}
+	if err != nil && len(entry.Prerequisites) == 0 {
+		entry.Prerequisites = append(entry.Prerequisites, err.Error())
+	}
+	if len(entry.Prerequisites) == 0 {
+		entry.Edit = strings.TrimSuffix(plan.Instructions, "\n"+plan.Undo)
+		entry.NewPolicy = plan.NewPolicy
+		entry.Afterwards = r.describeAfterwards(step, plan)
+	}
+
+	changes := slices.DeleteFunc(plan.Changes, func(c editor.Change) bool { return c.Target.Name != r.Task.Target.Name || c.Setting == "mode" })
+	for _, ofTask := range repeat.Group(changes, func(c editor.Change) [2]string { return [2]string{c.Policy.Name, c.Task.Name} }) {
+		change := record.TaskChange{Policy: ofTask[0].Policy.Name, Task: ofTask[0].Task.Name, File: ofTask[0].Policy.At.File}
+		for _, c := range ofTask {
+			change.Settings = append(change.Settings, c.Setting+" = "+c.Value)
+		}
+		if change.Policy == r.Task.Policy && change.Task == r.Task.Name {
+			entry.Settings = change.Settings
+		} else {
+			entry.OtherTasks = append(entry.OtherTasks, change)
+		}
+	}
+}
+
+// describeAfterwards says what to do when a step has freed the disk.
+func (r Request) describeAfterwards(step recovery.Step, plan editor.Plan) string {
+	var sentences []string
+	if r.Snapshot.Inventories[0].Remover != recovery.ByHousekeeper {
+		sentences = append(sentences, "The queue manager keeps some of the extents for reuse. "+
+			"To see their space as free, enter `RESET QMGR TYPE(REDUCELOG) REDUCE(MAX)` in runmqsc.")
+	}
+	if plan.Undo != "" {
+		sentences = append(sentences, strings.Split(plan.Undo, "\n")...)
+	}
+	if step.UsesStore && len(step.Copies) > 0 {
+		sentences = append(sentences, "The store stays, because recoveries now need its copies. `mqhk policy validate` says whether it is pruned.")
+	}
+	if len(sentences) == 0 {
+		return "There is nothing to set back."
+	}
+	return strings.Join(sentences, " ")
+}
+
+// editsBetween returns the edits that relax a rule to that of a step.
+func editsBetween(from recovery.RetentionRule, step recovery.Step) []finding.Edit {
+	const (
+		stays       = ""
+		afterApply  = "When the disk has room again"
+		afterBackup = "When you have taken a new backup, and the disk has room for the longer window"
+		afterImages = "When new media images have been recorded, and `mqhk plan` no longer reports segment-archived"
+		afterRepair = "When the log can be copied again"
+	)
+	to := step.Rule
+	var edits []finding.Edit
+	add := func(differs bool, setting string, value any, until string) {
+		if differs {
+			edits = append(edits, finding.Set(setting, value).Temporary(until))
+		}
+	}
+	add(from.MaxDeletes != to.MaxDeletes, "limits.max_deletes", policies.NoMaxDeletes, afterApply)
+	add(from.MaxPercent != to.MaxPercent, "limits.max_percent", policies.NoMaxPercent, afterApply)
+	if step.UsesStore {
+		add(from.MinAge != to.MinAge, "min_age", to.MinAge, stays)
+		add(to.Unsaved == recovery.SaveUnsaved, "unsaved", to.Unsaved, stays) // only one of several tasks may have it
+	} else {
+		add(from.MinAge != to.MinAge, "min_age", to.MinAge, afterBackup)
+		add(from.RecoveryWindow != to.RecoveryWindow, "recovery_window", to.RecoveryWindow, afterBackup)
+		add(from.Unsaved != to.Unsaved, "unsaved", to.Unsaved, afterRepair)
+	}
+	add(from.KeepNewest != to.KeepNewest, "keep_newest", to.KeepNewest, afterApply)
+	add(from.Margin != to.Margin, "margin", to.Margin, afterApply)
+	add(from.Strategy != to.Strategy, "strategy", to.Strategy, afterImages)
+	return edits
+}
