@@ -218,9 +218,11 @@ func (s bystanderSite) state() bystanderState {
 // notASetting matches the lines that say where a policy is written, or that only repeat a default.
 var notASetting = regexp.MustCompile(`(?m)^(Policy .*|These are the settings .*|  config exceed_active_logs = false)\n`)
 
-// settings returns those of the site's policy for a target.
+// settings returns those of the site's policy for a target. It leaves out the advice about stores,
+// which names the site's directory.
 func (s bystanderSite) settings(target string) string {
-	return notASetting.ReplaceAllString(s.do("policy show site --target "+target), "")
+	tasks, _, _ := strings.Cut(s.do("policy show site --target "+target), "\nStore ")
+	return notASetting.ReplaceAllString(tasks, "")
 }
 
 var segmentName = regexp.MustCompile(`AMQA\d{6}|S\d{7}\.LOG`)

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -43,7 +44,10 @@ func (a *app) policyCommand() *cobra.Command {
 		&cobra.Command{Use: "validate [FILE|DIR]...", Short: "Validate policy files and report all errors",
 			Long: `Validate the given files and directories, or the whole configuration if there are
 none. All errors are shown with file, line and column, and the exit status is 4.
-No target is queried.`,
+No target is queried.
+
+For each store, the command also says whether log is copied to it and whether it
+is pruned, with the lines to add if not. That does not change the exit status.`,
 			RunE: func(cmd *cobra.Command, args []string) error { return a.policyValidate(cmd.Context(), args) }},
 		&cobra.Command{Use: "diff OLD NEW", Short: "Compare the effective settings of two policies", Args: cobra.ExactArgs(2),
 			Long: `Compare the effective settings of two policies. OLD and NEW are each the name of
@@ -81,7 +85,11 @@ func (a *app) policyShow(names []string, all bool) error {
 	for _, variants := range policies.Variants(selected) {
 		texts = append(texts, policies.Describe(variants, targets...))
 	}
-	return a.Print(strings.Join(texts, "\n"))
+	text := strings.Join(texts, "\n")
+	if showsSite(names, selected) {
+		text += configuration.DescribeStores()
+	}
+	return a.Print(text)
 }
 
 func (a *app) policyShowFor(names []string, targetName string) error {
@@ -101,7 +109,17 @@ func (a *app) policyShowFor(names []string, targetName string) error {
 	for _, variants := range policies.Variants(selected) {
 		texts = append(texts, policies.DescribeFor(variants, target))
 	}
-	return a.Print(strings.Join(texts, "\n"))
+	text := strings.Join(texts, "\n")
+	if showsSite(names, selected) {
+		text += configuration.DescribeStoresFor(target)
+	}
+	return a.Print(text)
+}
+
+// showsSite reports whether policy show is about the site's own configuration. After only a bundled
+// policy or another file, the use of the site's stores would seem to be a part of that policy.
+func showsSite(names []string, selected []policies.Policy) bool {
+	return len(names) == 0 || slices.ContainsFunc(selected, func(p policies.Policy) bool { return !p.Bundled && !p.External })
 }
 
 func configuredTargets(configuration *policies.Configuration) []mq.Target {
@@ -144,7 +162,7 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	dir, _ := a.Service().FindConfig()
 	location := cmp.Or(strings.Join(paths, ", "), dir, "the bundled policies (no configuration directory found)")
 	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(policies.Names(service.SitePolicies(config))), "policy"),
-		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location))
+		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location) + config.DescribeStores())
 }
 
 func (a *app) policyDiff(oldName, newName string) error {
