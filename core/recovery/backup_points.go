@@ -163,7 +163,7 @@ func (h BackupHistory) all() []BackupPoint {
 // It returns false if the observation is too doubtful to replace the recorded points.
 func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) {
 	points := inv.Backups.all()
-	if !inv.Backups.isPresentKnown() || slices.ContainsFunc(inv.Findings, blocksDeletion) {
+	if !inv.canRecordPoints() {
 		return nil, false
 	}
 	var window time.Duration
@@ -193,6 +193,10 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 		}
 	}
 	return withoutRedundantPoint(kept), true
+}
+
+func (inv Inventory) canRecordPoints() bool {
+	return inv.Backups.isPresentKnown() && !slices.ContainsFunc(inv.Findings, blocksDeletion)
 }
 
 // withoutRedundantPoint removes the last point but one, if its neighbours are close together and

@@ -205,6 +205,30 @@ func (inv Inventory) WindowLoss(window time.Duration) (finding.Finding, bool) {
 	return newDecider(inv, RetentionRule{RecoveryWindow: window}).windowLoss()
 }
 
+// WindowAfterLoss returns the longest recovery window under which a run ends the promise for all the
+// backups that have lost log inside the given window. It is 0 if only backups from now on are usable.
+// It returns false if there is no loss, or if no window would do that.
+func WindowAfterLoss(inventories []Inventory, window time.Duration) (time.Duration, bool) {
+	var lengths []time.Duration
+	for _, inv := range inventories {
+		if _, isLost := inv.WindowLoss(window); !isLost {
+			continue
+		}
+		points := inv.Backups.all()
+		first := newDecider(inv, RetentionRule{}).firstUsablePoint(points)
+		if first == len(points) || !inv.canRecordPoints() {
+			return 0, false
+		}
+		// These ages can be less than the clock says, but they decide where a window begins.
+		ages := append(inv.Backups.ages(), 0) // the last is that of the present point
+		lengths = append(lengths, ages[first])
+	}
+	if len(lengths) == 0 {
+		return 0, false
+	}
+	return slices.Min(lengths), true
+}
+
 // windowLoss returns the finding for the rule's window, or false. Its measurement is the age of the
 // oldest backup that is still usable, so that a shorter window can tell that it has lost nothing.
 func (d *decider) windowLoss() (finding.Finding, bool) {

@@ -232,7 +232,9 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	var changes []Change
 	for _, edit := range edits {
 		keepsMore, isRetention := compareRetention(own.RetentionRule(), edit)
-		mayLengthen := edit.Setting == "recovery_window" && !r.OnlyRelax
+		// If the window is already shorter than a temporary one, the operator may be halfway through older
+		// advice. New instructions would give that short window as the value to set back.
+		mayLengthen := edit.Setting == "recovery_window" && !r.OnlyRelax && edit.Until == ""
 		if keepsMore || !isRetention || mayLengthen || r.MovesWindow && holdsWindowBack(own, edit) {
 			changes = append(changes, e.change(instance, own, edit)...)
 		}

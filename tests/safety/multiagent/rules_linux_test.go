@@ -147,6 +147,7 @@ func TestDifferentRules(t *testing.T) {
 	server := pgtest.Start(t)
 	t.Run("warning", func(t *testing.T) { testWarning(newHostPair(t, server)) })
 	t.Run("loss", func(t *testing.T) { testLoss(newHostPair(t, server)) })
+	t.Run("given up", func(t *testing.T) { testGivenUp(newHostPair(t, server)) })
 	t.Run("shortened", func(t *testing.T) { testShortened(newHostPair(t, server)) })
 	t.Run("retired", func(t *testing.T) { testRetired(newHostPair(t, server)) })
 	t.Run("unknown store", func(t *testing.T) { testUnknownStore(newHostPair(t, server)) })
@@ -265,6 +266,24 @@ func testUnknownStore(p hostPair) {
 	p.expect("a", 3, "store-unreadable", "run")
 	p.expect("b", 3, "segment-missing", "run")
 	p.expect("a", 3, "CRITICAL store-unreadable", "status")
+}
+
+// The alarm of a loss ends for good if both hosts make the edit of its remedy, and then undo it.
+func testGivenUp(p hostPair) {
+	p.fillWindow()
+	p.sim("fault", "QM1", "lose-extent", "S0000001.LOG")
+	p.expect("a", 3, `recovery_window = "2h"`, "run")
+	p.expect("b", 3, "segment-missing", "run")
+	p.expect("b", 3, "each run on all hosts of QM1", "status")
+	p.expect("a", 0, "", "hold", "QM1", "--reason", "lost-log")
+	for _, window := range []string{`"2h"`, `"1d"`} {
+		for _, host := range []string{"a", "b"} {
+			p.configure(host, `"1d"`, window)
+			p.expect(host, 0, "", "run")
+		}
+	}
+	p.expect("a", 0, "", "run", "--apply")
+	p.expect("b", 0, "", "status")
 }
 
 func testRemoved(p hostPair) {
