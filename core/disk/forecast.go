@@ -36,11 +36,12 @@ type KeptLog struct {
 	// ImageBytes is the room that media images need before the log can be removed.
 	ImageBytes int64 `json:"image_bytes,omitzero"`
 
-	// BytesPerDay is the growth on a usual day. At that rate, the usage of the disk reaches
-	// ExpectedUse before any log is released. ExpectedUse is 0 if the next nightly run frees log.
-	BytesPerDay int64 `json:"bytes_per_day,omitzero"`
+	// ExpectedUse is the usage that the disk reaches before any log is released, if the days are
+	// average. It decides whether there is a warning, and is 0 if the next nightly run frees log.
 	ExpectedUse int64 `json:"expected_use,omitzero"`
-	// MaxBytesPerDay is the most that the log can have grown on one day. Other files cause the rest.
+	// These are bounds for the log of a busy day. They correct the measured growth of the disk, which
+	// may be from a quiet week, or include other files.
+	MinBytesPerDay int64 `json:"min_bytes_per_day,omitzero"`
 	MaxBytesPerDay int64 `json:"max_bytes_per_day,omitzero"`
 
 	// WasCritical is set by the agent if the forecast was critical at the last measurement.
@@ -94,17 +95,18 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 	if isCritical {
 		alarm.Severity = finding.Critical
 	}
-	perDay := int64(l.busiestDay().total())
+	busiest := l.busiestDay()
+	perDay := int64(busiest.total())
 	alarm.Message = fmt.Sprintf("%s, and grows by up to %s a day; %s", l.describeUsage(), humanize.Bytes(perDay), l.Kept.Reason)
-	if full := l.fullAt(l.Measured.Add(maxForecast)); !full.IsZero() {
+	if full := l.fullAt(busiest, l.Measured.Add(maxForecast)); !full.IsZero() {
 		alarm.Message = fmt.Sprintf("expected to be full at about %s: %s", full.UTC().Truncate(time.Minute).Format(time.RFC3339), alarm.Message)
 	}
 	if target != "" {
 		alarm.Finding = alarm.For(target)
 	}
 
+	toEndCritical := max(busiest.within(now, stillCriticalWithin), evenDay(perDay).within(now, stillCriticalWithin)) - l.Free
 	// What the present policy frees is part of the forecast, so that alone must not count as enough.
-	toEndCritical := perDay*int64(stillCriticalWithin/time.Hour)/24 - l.Free
 	alarm.need = max(alarm.need, toEndCritical, l.Kept.Removable+1)
 	alarm.isOpenEnded = l.Kept.IsOpenEnded
 	alarm.enlargement = max(sizeFor(l.peakUse(), finding.CriticalPercent)-l.Size, 1)
@@ -143,33 +145,34 @@ func (a Alarm) withRemedy(step string) finding.Finding {
 
 // IsCritical reports whether the kept log will fill the disk so soon after now that a person is needed.
 func (l LogDisk) IsCritical(now time.Time) bool {
-	within := criticalWithin
-	if l.Kept.WasCritical {
-		within = stillCriticalWithin
+	if l.Size == 0 || l.Kept.Duration == 0 || !l.History.coversDay() {
+		return false
 	}
-	return l.Size > 0 && l.History.coversDay() && !l.fullAt(now.Add(within)).IsZero()
+	isFullWithin := func(wait time.Duration, growth dayProfile) bool { return !l.fullAt(growth, now.Add(wait)).IsZero() }
+	busiest := l.busiestDay()
+	if !l.Kept.WasCritical {
+		return isFullWithin(criticalWithin, busiest)
+	}
+	// A few more free bytes can move the time from one evening to the next morning. That must not end the alarm.
+	return isFullWithin(stillCriticalWithin, busiest) || isFullWithin(stillCriticalWithin, evenDay(int64(busiest.total())))
 }
 
-// busiestDay returns the growth of the log on the busiest of the last seven days. If even that was
-// clearly less than on a usual day, as after holidays or a new installation, it returns a usual day.
+// busiestDay returns the growth of the log on the busiest of the last seven days. The lower bound is
+// less exact than the measurements, so it replaces them only if they are clearly below it.
 func (l LogDisk) busiestDay() dayProfile {
 	busiest := l.History.busiestDay().atMost(l.Kept.MaxBytesPerDay)
-	if busiest.total() < 0.75*float64(l.Kept.BytesPerDay) {
-		return evenDay(l.Kept.BytesPerDay)
+	if busiest.total() < 0.75*float64(l.Kept.MinBytesPerDay) {
+		return evenDay(l.Kept.MinBytesPerDay)
 	}
 	return busiest
 }
 
-// fullAt returns when the disk is full if every day is like the busiest, and mqhk removes log as soon
+// fullAt returns when the disk is full if it grows like this each day, and mqhk removes log as soon
 // as it may. The result is zero if that is after the limit.
-func (l LogDisk) fullAt(limit time.Time) time.Time {
-	if l.Kept.Duration == 0 {
-		return time.Time{}
-	}
+func (l LogDisk) fullAt(growth dayProfile, limit time.Time) time.Time {
 	if end := l.Kept.At.Add(l.Kept.Duration); !l.Kept.IsOpenEnded && end.Before(limit) {
 		limit = end
 	}
-	growth := l.busiestDay()
 	releases := l.Kept.Releases
 	free := float64(max(l.Free+l.Kept.Removable, 0))
 	for from := l.Measured; from.Before(limit); {
@@ -192,7 +195,7 @@ func (l LogDisk) fullAt(limit time.Time) time.Time {
 // peakUse returns the most bytes that will be in use if every day is like the busiest, and each
 // release waits a day for the next run.
 func (l LogDisk) peakUse() int64 {
-	perDay := max(l.busiestDay().total(), float64(l.Kept.BytesPerDay))
+	perDay := max(l.busiestDay().total(), float64(l.Kept.MinBytesPerDay))
 	useBefore := func(after time.Duration, released int64) int64 {
 		wait := l.Kept.At.Add(after + day).Sub(l.Measured)
 		return l.Used() + int64(perDay*wait.Hours()/24) + l.Kept.ImageBytes - released

@@ -79,6 +79,15 @@ func (p dayProfile) total() float64 {
 	return total
 }
 
+// within returns the growth in the hours that a period touches.
+func (p dayProfile) within(from time.Time, period time.Duration) int64 {
+	var total float64
+	for at := from.UTC().Truncate(time.Hour); at.Before(from.Add(period)); at = at.Add(time.Hour) {
+		total += p[at.Hour()]
+	}
+	return int64(total)
+}
+
 // atMost returns p, scaled down if its total exceeds the limit.
 func (p dayProfile) atMost(limit int64) dayProfile {
 	total := p.total()

@@ -133,7 +133,7 @@ const caseWindow = 3 * day
 func drawFullDiskCase(r *rand.Rand) fullDiskCase {
 	c := fullDiskCase{Platform: oneOf(r, mq.Multiplatforms, mq.IBMi), Nights: 2 + r.IntN(3)}
 	c.Window = oneOf(r, "", `recovery_window = "3d"`, `recovery_window = "3d"`, `min_age = "3d"`)
-	c.Store = oneOf(r, "", "declared", "declared", "named")
+	c.Store = oneOf(r, "", "", "declared", "named")
 	c.Settings = oneOf(r, "", "", "", `unsaved = "save"`, `unsaved = "defer"`, "margin = 2", "limits { max_deletes = 3 }", "config { record_images = false }")
 	if c.Settings == `unsaved = "save"` { // the policy would be invalid otherwise
 		c.Store = "named"
@@ -148,7 +148,7 @@ func drawFullDiskCase(r *rand.Rand) fullDiskCase {
 	c.Unit = sometimes()
 	c.HasBacklog = r.IntN(3) == 0
 	c.FreeKiB = oneOf(r, 50, 300, 900)
-	c.NeedPercent = oneOf(r, 0, 20, 40, 60, 75)
+	c.NeedPercent = oneOf(r, 0, 10, 20, 30, 45, 65)
 	return c
 }
 

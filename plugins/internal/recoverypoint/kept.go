@@ -27,11 +27,11 @@ func (p Planner) keptLog(window windowForecast, holds holdForecast, plan sdk.Spa
 		At:             cmp.Or(inventory.Backups.Now, inventory.Observed), // holds and windows end by the agent's clock
 		Removable:      max(gain, 0),
 		Releases:       p.releases(window, holds, removals),
+		MinBytesPerDay: max(window.bytesPerDay, p.busiestSample(plan.Images.LogSamples)),
 		MaxBytesPerDay: p.maxLogPerDay(plan.Images.LogSamples),
 	}
 	if window.length > 0 {
 		kept.Duration = window.length + day // the next run records the point from which the window counts
-		kept.BytesPerDay = window.bytesPerDay
 		kept.Reason = fmt.Sprintf("the recovery window of %s keeps the log", humanize.Duration(window.length))
 	}
 	if window.wait > day && window.growth() > 0 {
@@ -44,7 +44,7 @@ func (p Planner) keptLog(window windowForecast, holds holdForecast, plan sdk.Spa
 
 	kept.Duration = max(kept.Duration, holds.wait)
 	kept.IsOpenEnded = !holds.hasEnd
-	kept.BytesPerDay = max(kept.BytesPerDay, holds.bytesPerDay)
+	kept.MinBytesPerDay = max(kept.MinBytesPerDay, holds.bytesPerDay)
 	kept.ImageBytes = p.laterImages(plan)
 	if holds.growth() > 0 {
 		kept.ExpectedUse = max(kept.ExpectedUse, used+holds.growth()+kept.ImageBytes)
@@ -105,6 +105,18 @@ func (p Planner) releases(window windowForecast, holds holdForecast, removals in
 		last.Bytes += s.Bytes
 	}
 	return releases
+}
+
+// busiestSample returns the most log that applications have written on one of the last seven days. The disk
+// may have grown by less, while the queue manager was filling extents that it had created in advance.
+func (p Planner) busiestSample(samples []sdk.LogSample) int64 {
+	var most int64
+	for _, sample := range samples {
+		if p.inventory().Observed.Sub(sample.End) < 7*day {
+			most = max(most, int64(float64(sample.Bytes)/max(sample.Period, day).Hours()*24))
+		}
+	}
+	return most
 }
 
 // maxLogPerDay returns the most log that one of the last days can have had: all that is on the disk, or
