@@ -79,8 +79,8 @@ func TestAssess(t *testing.T) {
 		"two watches failed":        {list(agent, failures(2)), "uuuuk", "warning .*the last watch failed"},
 		"six watches failed":        {list(agent, failures(6)), "uuuuk", "critical task-failed"},
 
-		"full":                        {list(free(200)), "kkbkk", "warning disk-filling: .*of /log is 80% full.*--need 31MiB"},
-		"critical before the warning": {list(free(50), warnAt(99)), "kkbkk", "critical disk-filling: .*--need 31MiB"},
+		"full":                        {list(free(200)), "kkbkk", "warning disk-filling: .*of /log is 80% full.*--need 30MiB"},
+		"critical before the warning": {list(free(50), warnAt(99)), "kkbkk", "critical disk-filling: .*--need 30MiB"},
 		"full by the next run":        {list(grows), "kkbkk", "warning disk-filling: .*50% full.*before the next run"},
 		"an agent runs sooner":        {list(grows, agent), "kkkkk", ""},
 		"full data disk":              {list(dataDisk(80)), "kkbkk", "warning disk-filling: .*queue files"},

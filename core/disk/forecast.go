@@ -68,6 +68,7 @@ type Alarm struct {
 	// need is the space to free now, and enlargement the space to add instead. The latter is 0 without a forecast.
 	need, enlargement int64
 	isOpenEnded       bool // the enlargement lasts only for some time
+	isProvisional     bool // the measurements may not include a busy day yet
 }
 
 // Alarm returns the one alarm for a disk that is too full, or that the kept log will fill, or both.
@@ -109,6 +110,7 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 	// What the present policy frees is part of the forecast, so that alone must not count as enough.
 	alarm.need = max(alarm.need, toEndCritical, l.Kept.Removable+1)
 	alarm.isOpenEnded = l.Kept.IsOpenEnded
+	alarm.isProvisional = !l.History.coversWorkingDay()
 	alarm.enlargement = max(sizeFor(l.peakUse(), finding.CriticalPercent)-l.Size, 1)
 	if isTooFull {
 		alarm.enlargement = max(alarm.enlargement, sizeFor(l.Used(), percentToEndAlarm(warningPercent))-l.Size)
@@ -139,6 +141,9 @@ func (a Alarm) withRemedy(step string) finding.Finding {
 	step += fmt.Sprintf(" Enlarge the disk by at least %s if you take none of them.", humanize.BytesUp(a.enlargement))
 	if a.isOpenEnded {
 		step += " That is enough for another week."
+	}
+	if a.isProvisional {
+		step += " If mqhk has not yet measured a working day, look at the amount again after one."
 	}
 	return a.WithRemedy("%s Do not delete log by hand.", step)
 }

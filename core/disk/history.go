@@ -23,6 +23,10 @@ type History struct {
 // Add returns h with a measurement that has found so many more bytes in use than the one before.
 // The bytes are spread evenly over the time between the two.
 func (h History) Add(at time.Time, bytes int64) History {
+	// The agent and a run may store their measurements out of order. That must not end a critical forecast.
+	if at.Before(h.End) && h.End.Sub(at) < time.Hour {
+		at = h.End
+	}
 	elapsed := at.Sub(h.End)
 	if len(h.Hours) == 0 || elapsed < 0 {
 		return History{Start: at, End: at, Hours: []int64{0}}
@@ -45,6 +49,9 @@ func (h History) Add(at time.Time, bytes int64) History {
 }
 
 func (h History) coversDay() bool { return h.End.Sub(h.Start) >= minHistory }
+
+// coversWorkingDay reports whether the measurements are longer than a long weekend.
+func (h History) coversWorkingDay() bool { return h.End.Sub(h.Start) >= 4*day }
 
 // busiestDay returns the 24 consecutive hours with the most growth. An hour in which the usage fell
 // counts as 0, because deleting old log does not make a day less busy.

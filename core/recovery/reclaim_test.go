@@ -2,7 +2,9 @@ package recovery
 
 import (
 	"fmt"
+	"maps"
 	"reflect"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -14,7 +16,7 @@ import (
 )
 
 // These tests cover PlanReclaim, which works out how to free a given number of bytes, the
-// goal. Each step of its plan relaxes the retention rule further, and the step's [Cost]
+// goal. Each step of its plan relaxes the retention rule, and the step's [Cost]
 // names what is given up. The segments that no step frees are "retained".
 //
 // chain("sosc") builds a log of 100-byte segments named 0, 1, 2 and 3. Each letter is a
@@ -25,8 +27,8 @@ import (
 // if the goal is met. For example, "limits:12/0" means that lifting the delete limits frees
 // segments 1 and 2, none of which must be archived first.
 //
-// The cost "nothing" is the unchanged rule. With "media-recovery", media recovery needs a restore
-// first. The other costs name the relaxed setting.
+// The cost "nothing" is the unchanged rule. With "store", log moves to a store, and with "media-recovery",
+// media recovery needs a restore first. A step without a store may list the same segments again. The other costs name the relaxed setting.
 func formatSteps(plan ReclaimPlan) string {
 	var list []string
 	for _, s := range plan.Steps {
@@ -78,15 +80,15 @@ func TestPlanReclaim(t *testing.T) {
 			steps: "nothing:01/0 media-recovery:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "restart range is kept if the platform requires it", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 500,
 			change: forbidAggressive, steps: "nothing:01/0 media-recovery:23/2", retained: "needed-restart:4-4* current:5-5*"},
-		{name: "counts and ages are relaxed first", chain: "sssssssssc", restart: 8, media: 8, goal: 1, change: func(inv *Inventory) {
+		{name: "the window is shortened last", chain: "sssssssssc", restart: 8, media: 8, goal: 800, change: func(inv *Inventory) {
 			forbidAggressive(inv)
 			addBackupPoint(inv, 2*time.Hour, 3)
 		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
-			steps: "nothing:0/0 limits:12/0 min-age:345/0 keep-newest:6/0 margin:7/0 !", retained: "needed-restart:8-8* current:9-9*"},
+			steps: "nothing:0/0 limits:12/0 store:345/3 keep-newest:6/1 margin:7/1 recovery-window:34567/0 !", retained: "needed-restart:8-8* current:9-9*"},
 		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,
 			change: forbidAggressive, steps: "limits:0123/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "unsaved segments and those they block", chain: "sosooc", restart: 4, media: 4, rule: conservative, goal: 400,
-			change: forbidAggressive, steps: "nothing:0/0 unsaved:123/2 !", retained: "needed-restart:4-4* current:5-5*"},
+			change: forbidAggressive, steps: "nothing:0/0 store:123/2 delete-unsaved:123/0 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "archived segments are not saved again", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 400,
 			change: func(inv *Inventory) { forbidAggressive(inv); withCopies(2, 3)(inv) },
 			steps:  "nothing:01/0 media-recovery:23/0 !", retained: "needed-restart:4-4* current:5-5*"},
@@ -107,7 +109,7 @@ func TestPlanReclaim(t *testing.T) {
 			steps:  "", retained: "reuse:0-0 queue-manager-removes:1-1 needed-media:2-3* needed-restart:4-4* current:5-5*"},
 		{name: "the queue manager waits for archiving", chain: "rsoooc", restart: 4, media: 3, rule: conservative, goal: 1,
 			change: func(inv *Inventory) { forbidAggressive(inv); inv.Remover = ByManagerOnceArchived },
-			steps:  "", retained: "reuse:0-0 queue-manager-removes:1-1 not-archived:2-2 not-archived:3-4* current:5-5*"},
+			steps:  "nothing:2/1 !", retained: "reuse:0-0 queue-manager-removes:1-1 not-archived:3-4* current:5-5*"},
 		{name: "goal of zero", chain: "sc", restart: 1, media: 1, rule: conservative, goal: 0,
 			steps: "nothing:0/0 !", retained: "current:1-1*"},
 	}
@@ -174,23 +176,23 @@ func TestPlanReclaimOptions(t *testing.T) {
 		steps      string
 		total      int64
 	}{
-		"images":                   {"aasssc", ByHousekeeper, 0, ReclaimOptions{ImageBytes: 30, ImageSegments: 9}, "nothing:2/0 images:34/0 !", 270},
-		"images up to a limit":     {"sssssc", ByHousekeeper, 4, ReclaimOptions{ImageBytes: 30}, "nothing:012/0 images:3/0 limits:4/0 !", 470},
-		"images after the limits":  {"sssssc", ByHousekeeper, 1, ReclaimOptions{ImageBytes: 30, ImagesNeedLimitsLifted: true}, "nothing:0/0 limits:12/0 images:34/0 !", 470},
-		"images for a managed log": {"rooooc", ByManager, 0, ReclaimOptions{ImageBytes: 30, ImageSegments: 2}, "images:12/0 !", 170},
-		"no store":                 {"sosssc", ByHousekeeper, 0, ReclaimOptions{CannotArchive: true}, "nothing:0/0 store:12/1 !", 300},
+		"images":                   {"aasssc", ByHousekeeper, 0, ReclaimOptions{OffersImages: true, ImageBytes: 30, ImageSegments: 9}, "nothing:2/0 images:34/0 !", 270},
+		"images up to a limit":     {"sssssc", ByHousekeeper, 4, ReclaimOptions{OffersImages: true, ImageBytes: 30}, "nothing:012/0 images:3/0 limits:4/0 !", 470},
+		"images after the limits":  {"sssssc", ByHousekeeper, 1, ReclaimOptions{OffersImages: true, ImageBytes: 30, ImagesNeedLimitsLifted: true}, "nothing:0/0 limits:12/0 images:34/0 !", 470},
+		"images for a managed log": {"rooooc", ByManager, 0, ReclaimOptions{OffersImages: true, ImageBytes: 30, ImageSegments: 2}, "images:12/0 !", 170},
+		"no store":                 {"sosssc", ByHousekeeper, 0, ReclaimOptions{CannotArchive: true}, "nothing:0/0 store:12/1 delete-unsaved:12/0 !", 300},
 	} {
 		withPointsIn := func(i int) []Inventory {
 			return []Inventory{{Ordered: true, Remover: test.remover, WeakestStrategy: Conservative, Segments: chain(test.chain), Required: []RequiredRange{rangeAt(Published, i)}}}
 		}
-		if test.options.ImageBytes > 0 {
+		if test.options.OffersImages {
 			test.options.AfterImages = withPointsIn(5)
 		}
 		plan := PlanReclaim(withPointsIn(3), RetentionRule{Strategy: Conservative, Unsaved: SaveUnsaved, MaxDeletes: test.maxDeletes}, 100, test.options)
 		if got := formatSteps(plan); got != test.steps || plan.Steps[len(plan.Steps)-1].Total != test.total {
 			t.Fatalf("%s: got %s, want %s and %d bytes\n%+v", name, got, test.steps, test.total, plan.Steps)
 		}
-		for _, step := range plan.Steps[1:] {
+		for _, step := range plan.Steps[1:] { // each builds on the first
 			if step.SegmentsToReachGoal != 0 {
 				t.Errorf("%s: step %s reaches the goal again", name, step.Cost)
 			}
@@ -208,12 +210,18 @@ func TestPlanReclaimRelaxesMinimally(t *testing.T) {
 	for _, step := range PlanReclaim([]Inventory{inv}, original, 1, ReclaimOptions{}).Steps {
 		rules = append(rules, step.Rule)
 	}
-	archiveUnsaved, unchanged, fastStartup := original, original, original
-	archiveUnsaved.Margin = 0 // frees nothing by itself: segment 3 is blocked by segment 2, which was never saved
-	archiveUnsaved.Unsaved = SaveUnsaved
-	archiveUnsaved.MaxDeletes = 0
-	fastStartup.Unsaved, fastStartup.MaxDeletes, fastStartup.Margin, fastStartup.Strategy = SaveUnsaved, 0, 0, FastStartup
-	want := []RetentionRule{unchanged, archiveUnsaved, fastStartup}
+	store := original
+	store.Unsaved = SaveUnsaved
+	fastStartup := store
+	fastStartup.Strategy = FastStartup
+	fastStartup.MaxDeletes = 0 // only now are there more than three deletions
+	noMargin := fastStartup
+	noMargin.Margin = 0
+	deleteUnsaved := original // it builds on no step with a store
+	deleteUnsaved.Unsaved = DeleteUnsaved
+	deleteUnsaved.Margin = 0 // frees nothing by itself: segment 3 is blocked by segment 2, which was never saved
+	deleteUnsaved.MaxDeletes = 0
+	want := []RetentionRule{original, store, fastStartup, noMargin, deleteUnsaved}
 	if !reflect.DeepEqual(rules, want) {
 		t.Errorf("rules of the steps:\n got %+v\nwant %+v", rules, want)
 	}
@@ -253,9 +261,9 @@ func TestPlanReclaimSkipsBlockedRule(t *testing.T) {
 	}
 }
 
-// For random inventories and rules (see generators_test.go), the steps must be disjoint, be
-// ordered by cost, and agree with Decide under their rules. Their totals must be correct,
-// and every segment must be either freed or retained.
+// For random inventories and rules (see generators_test.go), the steps must be ordered by cost,
+// and each must add its segments to those of one earlier step, as Decide does under its rule. Their
+// totals must be correct, and every segment must be either freed or retained.
 func TestPlanReclaimProperties(t *testing.T) {
 	multiStepPlans := 0
 	testrun.Checks(t, 3000, 30000)
@@ -292,52 +300,96 @@ func checkReclaimPlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64,
 		}
 		return
 	}
-	indexOf := make(map[SegmentID]int)
-	for i, s := range inv.Segments {
-		indexOf[s.ID] = i
-	}
 	freed := make(map[SegmentID]bool)
-	var total int64
+	earlier := []map[SegmentID]bool{{}} // what no step frees, and what each step so far does
+	var most int64
 	for n, step := range plan.Steps {
-		if n > 0 && step.Cost <= plan.Steps[n-1].Cost && (step.Cost != CostWindow || step.Rule.RecoveryWindow >= plan.Steps[n-1].Rule.RecoveryWindow) {
+		if n > 0 && step.Cost <= plan.Steps[n-1].Cost {
 			t.Fatalf("step %s follows step %s, want increasing cost", step.Cost, plan.Steps[n-1].Cost)
 		}
-		before := total
-		verdicts := Decide([]Inventory{inv}, step.Rule).Managers[0].Verdicts
-		wantSave, wantEnough := 0, 0
-		for k, id := range step.Segments {
-			i := indexOf[id]
-			if freed[id] || !verdicts[i].Kind.Deletes() || k > 0 && i <= indexOf[step.Segments[k-1]] {
-				t.Fatalf("step %s: segment %s is freed twice, is out of order, or is kept by the step's rule", step.Cost, id)
-			}
-			freed[id] = true
-			if total < goal && total+inv.Segments[i].Bytes >= goal {
-				wantEnough = k + 1
-			}
-			total += inv.Segments[i].Bytes
-			if verdicts[i].Kind == ArchiveDelete {
-				wantSave++
-			}
+		if step.Cost != CostWindow && step.Rule.Window() != rule.Window() {
+			t.Fatalf("step %s changes the window from %s to %s", step.Cost, rule.Window(), step.Rule.Window())
 		}
-		if step.Bytes != total-before || step.Total != total || step.ToArchive != wantSave || step.SegmentsToReachGoal != wantEnough {
-			t.Fatalf("step %s = %+v, want Bytes %d, Total %d, ToArchive %d, SegmentsToReachGoal %d", step.Cost, step, total-before, total, wantSave, wantEnough)
+		if step.Cost < CostDeleteUnsaved && step.Rule.Unsaved == DeleteUnsaved && rule.Unsaved != DeleteUnsaved {
+			t.Fatalf("step %s deletes segments without a copy", step.Cost)
 		}
-		for i, v := range verdicts { // the steps so far equal the deletions under this step's rule
-			if v.Kind.Deletes() != freed[inv.Segments[i].ID] {
-				t.Fatalf("step %s: the steps disagree with Decide about %s; Decide deletes it: %t", step.Cost, inv.Segments[i].ID, v.Kind.Deletes())
-			}
+		all, base := checkStep(t, inv, goal, step)
+		if !slices.ContainsFunc(earlier, func(other map[SegmentID]bool) bool { return maps.Equal(other, base) }) {
+			t.Fatalf("step %s also frees %v, which is not what an earlier step frees", step.Cost, base)
 		}
+		earlier = append(earlier, all)
+		maps.Copy(freed, all)
+		most = max(most, step.Total)
 	}
-	if plan.Met != (total >= goal) {
-		t.Fatalf("Met = %t, but the steps free %d bytes and the goal is %d", plan.Met, total, goal)
+	if plan.Met != (most >= goal) {
+		t.Fatalf("Met = %t, but the best step frees %d bytes and the goal is %d", plan.Met, most, goal)
 	}
 	checkRetained(t, inv, rule, plan, freed)
+}
+
+// checkStep compares a step with Decide under its rule. It returns all segments that the rule frees,
+// and those of them that the step leaves to the steps on which it builds.
+func checkStep(t *rapid.T, inv Inventory, goal int64, step Step) (all, base map[SegmentID]bool) {
+	all = make(map[SegmentID]bool)
+	base = make(map[SegmentID]bool)
+	var added []Segment
+	var addedIDs, copies []SegmentID
+	var before int64
+	toArchive := 0
+	for i, v := range Decide([]Inventory{inv}, step.Rule).Managers[0].Verdicts {
+		s := inv.Segments[i]
+		if !v.Kind.Deletes() && !isRemovedOnceArchived(inv, step.Rule, i, v) {
+			continue
+		}
+		all[s.ID] = true
+		needsCopy := v.Kind == ArchiveDelete || v.Kind == Archive
+		if needsCopy {
+			copies = append(copies, s.ID)
+		}
+		if !slices.Contains(step.Segments, s.ID) {
+			base[s.ID] = true
+			before += s.Bytes
+			continue
+		}
+		added = append(added, s)
+		addedIDs = append(addedIDs, s.ID)
+		if needsCopy {
+			toArchive++
+		}
+	}
+	if len(added) == 0 || !slices.Equal(step.Segments, addedIDs) {
+		t.Fatalf("step %s has segments %v, but of those its rule frees %v", step.Cost, step.Segments, addedIDs)
+	}
+	if !slices.Equal(step.Copies, copies) {
+		t.Fatalf("step %s copies %v, but its rule copies %v", step.Cost, step.Copies, copies)
+	}
+	total := before
+	toReachGoal := 0
+	for k, s := range added {
+		if total < goal && total+s.Bytes >= goal {
+			toReachGoal = k + 1
+		}
+		total += s.Bytes
+	}
+	if step.Bytes != total-before || step.Total != total || step.ToArchive != toArchive || step.SegmentsToReachGoal != toReachGoal {
+		t.Fatalf("step %s = %+v, want Bytes %d, Total %d, ToArchive %d, SegmentsToReachGoal %d", step.Cost, step, total-before, total, toArchive, toReachGoal)
+	}
+	return all, base
+}
+
+// isRemovedOnceArchived reports whether a queue manager waits only for the copy of segment i, which
+// has the verdict v, and then removes the segment itself.
+func isRemovedOnceArchived(inv Inventory, rule RetentionRule, i int, v Verdict) bool {
+	d := newDecider(inv, rule)
+	d.decide()
+	isNeeded := i >= min(d.recoveryStart(Restart), d.recoveryStart(Media))
+	return inv.Remover == ByManagerOnceArchived && v.Kind == Archive && v.Reason == reasonNotArchived && !isNeeded
 }
 
 // checkRetained verifies that no step frees a segment that the weakest rule keeps, and
 // that all other segments are listed as retained.
 func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan ReclaimPlan, freed map[SegmentID]bool) {
-	weakest := RetentionRule{Strategy: inv.WeakestStrategy, Unsaved: max(rule.Unsaved, SaveUnsaved), TrustErrorLog: rule.TrustErrorLog}
+	weakest := RetentionRule{Strategy: inv.WeakestStrategy, Unsaved: DeleteUnsaved, TrustErrorLog: rule.TrustErrorLog}
 	if inv.WeakestStrategy == NoStrategy {
 		weakest.Strategy = Aggressive
 	}
@@ -345,7 +397,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan ReclaimPl
 	retainedCount, bytes := 0, int64(0)
 	for i, v := range Decide([]Inventory{inv}, weakest).Managers[0].Verdicts {
 		s := inv.Segments[i]
-		if freed[s.ID] && !v.Kind.Deletes() && weakestIsValid {
+		if freed[s.ID] && !v.Kind.Deletes() && !isRemovedOnceArchived(inv, weakest, i, v) && weakestIsValid {
 			t.Fatalf("%s is freed, but %s keeps it: %s", s.ID, weakest.Strategy, v.Explanation)
 		}
 		if s.State != Absent && !freed[s.ID] {
@@ -364,7 +416,7 @@ func checkRetained(t *rapid.T, inv Inventory, rule RetentionRule, plan ReclaimPl
 
 func TestCostNames(t *testing.T) {
 	seen := map[string]bool{}
-	for c := CostNothing; c <= CostMediaRecovery; c++ {
+	for c := CostNothing; c <= CostWindow; c++ {
 		if c.String() == "" || seen[c.String()] {
 			t.Errorf("cost %d: name %q is empty or not unique", c, c)
 		}

@@ -58,7 +58,7 @@ var (
 
 // TestFillingDisks lets a window, a hold or a note fill a disk, and looks at the status each hour. The alarm
 // must be critical before the queue manager finds the disk full, and a channel must hear of it at most
-// twice. A disk that is enlarged as the alarm says must not fill. The test logs the error of each forecast.
+// twice, unless the warning ends over a weekend. A disk that is enlarged as the alarm says must not fill. The test logs the error of each forecast.
 func TestFillingDisks(t *testing.T) {
 	for _, n := range diskSiteNumbers(t, 60, 1, 2) {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
@@ -117,7 +117,13 @@ func (c fillingDiskCase) test(s diskSite) {
 		s.do("note data-backup QM1 yearly")
 	}
 
+	// The amount to enlarge cannot be right before the first working day is over, and the remedy says so.
+	firstWorkingDay := s.now()
+	for isWeekend(firstWorkingDay) {
+		firstWorkingDay = firstWorkingDay.Add(day)
+	}
 	var critical, announced time.Time // of the first critical alarm
+	var hasWarned bool
 	for end := s.now().Add(keptDays * day); ; c.passHour(s) {
 		now := s.now()
 		if now.After(end) {
@@ -127,7 +133,16 @@ func (c fillingDiskCase) test(s diskSite) {
 			s.notify()
 		}
 		alarm, _ := s.diskAlarm()
-		if amount := enlargement.FindStringSubmatch(alarm.Remedy); amount != nil && c.Enlarges {
+		mustWait := strings.Contains(alarm.Remedy, "look at the amount again") && now.Sub(firstWorkingDay) < 20*time.Hour
+		if hasWarned && alarm.Code == "" {
+			// Whether to warn is judged by the average day, which a weekend lowers.
+			if !isWeekend(now) && !isWeekend(now.Add(-day)) {
+				s.Fatalf("at %s, the warning has ended", now)
+			}
+			s.told = nil
+		}
+		hasWarned = alarm.Code != ""
+		if amount := enlargement.FindStringSubmatch(alarm.Remedy); amount != nil && c.Enlarges && !mustWait {
 			s.Log(now, alarm.Message, alarm.Remedy)
 			c.checkEnlargement(s, s.parseSize(amount[1]))
 			return
@@ -159,6 +174,8 @@ func (c fillingDiskCase) test(s diskSite) {
 	}
 }
 
+func isWeekend(t time.Time) bool { return t.Weekday() == time.Saturday || t.Weekday() == time.Sunday }
+
 // checkForecast judges the first critical alarm, when the disk has just filled.
 func (c fillingDiskCase) checkForecast(s diskSite, critical, announced time.Time) {
 	full := s.now()
@@ -168,7 +185,7 @@ func (c fillingDiskCase) checkForecast(s diskSite, critical, announced time.Time
 		s.Errorf("the disk was full at %s, but the alarm said %s", full, announced)
 	}
 	// The forecast assumes that every day is like the busiest, so a weekend makes it too early.
-	hasWeekend := slices.Contains([]time.Weekday{time.Saturday, time.Sunday}, announced.Weekday()) || full.Weekday() == time.Monday
+	hasWeekend := isWeekend(announced) || full.Weekday() == time.Monday
 	if -late > 24*time.Hour && !hasWeekend {
 		s.Errorf("the disk lasted until %s, but the alarm said %s", full, announced)
 	}

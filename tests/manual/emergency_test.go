@@ -1,11 +1,15 @@
 package manual
 
 import (
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/testutil/printededit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 // section returns a section of the page, with its subsections.
@@ -32,6 +36,69 @@ func (r *pageRunner) runSection(heading string, before map[string]func()) {
 		r.t.Fatalf("section %q has no commands", heading)
 	}
 	part.runSteps()
+}
+
+// findOption runs a command with --need, and returns the text of the option with that name.
+func (r *pageRunner) findOption(command, name string) string {
+	r.t.Helper()
+	plan := r.run(command + " --fail-on never")
+	option := regexp.MustCompile(`(?ms)^Option \d+\. ` + name + `\n.*?\n\n`).FindString(plan)
+	if option == "" || strings.Contains(option, "Prerequisite not met") {
+		r.t.Fatalf("option %s cannot be taken:\n%s", name, plan)
+	}
+	return option
+}
+
+// followEdit makes the edit that an option prints, if it has one.
+func (r *pageRunner) followEdit(option string) printededit.Edit {
+	r.t.Helper()
+	if !strings.Contains(option, `target "`) {
+		return printededit.Edit{}
+	}
+	edit, err := harness.FollowEdit(option, filepath.Join(r.dir, "mqhk.d"))
+	if err != nil {
+		r.t.Fatal(err)
+	}
+	return edit
+}
+
+func (r *pageRunner) undoEdit(edit printededit.Edit) {
+	r.t.Helper()
+	if err := edit.Undo(filepath.Join(r.dir, "mqhk.d")); err != nil {
+		r.t.Fatal(err)
+	}
+}
+
+var optionCommand = lazyregexp.New(`(?m)^ +(mqhk (?:run|plan) --[^#\n]*)`)
+
+// takeOption follows the option with that name for ORDERS.
+func (r *pageRunner) takeOption(name, need string) printededit.Edit {
+	r.t.Helper()
+	option := r.findOption("mqhk plan --target ORDERS --need "+need, name)
+	return r.followOption(option)
+}
+
+// followOption makes the edit of an option, and runs its commands.
+func (r *pageRunner) followOption(option string) printededit.Edit {
+	r.t.Helper()
+	edit := r.followEdit(option)
+	for _, command := range optionCommand.FindAllStringSubmatch(option, -1) {
+		r.run(command[1] + " --fail-on never") // the ASP counts as full until journaling resumes
+	}
+	return edit
+}
+
+// takeOptionByTranscript follows "Without a connection" with an option for ORDERS.
+func (r *pageRunner) takeOptionByTranscript(name, need string) {
+	r.t.Helper()
+	r.run("mqhk target record -o orders.mqt")
+	r.runSection("### Without a connection", map[string]func(){
+		"mqhk plan --transcript orders.mqt --format script > delete.cl   # exit 3": func() {
+			r.followOption(r.findOption("mqhk plan --transcript orders.mqt --need "+need, name))
+		},
+	})
+	r.run("! grep ^RCDMQMIMG delete.cl") // images would need space
+	r.run("mqhk sim cl ORDERS --file delete.cl")
 }
 
 // runCL runs a CL command on the system of ORDERS. The simulator has no tapes, so a save
@@ -96,30 +163,29 @@ func TestDiskFullPageIBMi(t *testing.T) {
 	testrun.Integration(t)
 	const images = "RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"
 	for name, follow := range map[string]func(*pageRunner){
+		"first option": func(r *pageRunner) {
+			r.takeOption("delete", "100KiB")
+		},
 		"tape": func(r *pageRunner) {
-			r.setIBMiPolicy("conservative", "apply")
+			r.addToPolicy("task \"journal\" \"receivers\" { unsaved = \"defer\" }\n")
 			r.runSection("### Save to tape", nil)
+			r.takeOption("delete", "100KiB")
 		},
 		"no save": func(r *pageRunner) {
 			r.setIBMiPolicy("fast-startup", "apply")
 			r.run("mqhk run --apply # exit 3: store-unusable")
-			r.addTargetBlock("### Delete without a save")
-			r.runSection("### Delete without a save", nil)
+			r.takeOption("delete-unsaved", "100KiB")
+			r.run("mqhk archive restore ORDERS --for media") // with room for a save file, the policy archives again
 		},
 		"another ASP": func(r *pageRunner) {
 			r.run("mqhk sim fault ORDERS asp 250") // the simulator has one ASP; this is room for one save file
-			r.addTargetBlock("### Archive through another ASP")
-			r.runSection("### Archive through another ASP", nil)
-			r.replaceInPolicy(`"fast-startup"`, `"conservative"`)
+			edit := r.takeOption("media-recovery", "20GiB")
+			r.undoEdit(edit)
 			r.run("mqhk plan # exit 3: restore-required")
 			r.runSection("### Resume journaling", nil)
 		},
 		"transcript": func(r *pageRunner) {
-			r.addTargetBlock("### Delete without a save")
-			r.run("mqhk target record -o orders.mqt")
-			r.runSection("### Without a connection", nil)
-			r.run("! grep ^RCDMQMIMG delete.cl") // images would need space
-			r.run("mqhk sim cl ORDERS --file delete.cl")
+			r.takeOptionByTranscript("delete", "100KiB")
 		},
 		"ended": func(r *pageRunner) {
 			r.run("mqhk sim fault ORDERS crash && mqhk sim fault ORDERS asp 0")
@@ -159,41 +225,32 @@ func TestDiskFullPageIBMiWindow(t *testing.T) {
 		r.addToPolicy("recovery_window = \"" + window + "\"\n")
 	}
 	hasFirstReceiver := func(r *pageRunner) bool { return r.run("find estate -name 'AMQA000000*'") != "" }
-	// shortening returns steps that free nothing until they are repeated with a shorter window.
-	shortening := func(mode string, follow func(*pageRunner)) func(*pageRunner) string {
-		return func(r *pageRunner) string {
-			setPolicy(r, mode, "14d")
-			if mode == "apply" {
-				r.addToPolicy("target \"ORDERS\" {\n}\n")
-			} else {
-				r.addTargetBlock("### Delete without a save")
-			}
-			follow(r)
+	// Each function returns the oldest backup that must survive.
+	for name, follow := range map[string]func(*pageRunner) string{
+		"tape": func(r *pageRunner) string {
+			r.runSection("### Save to tape", nil)
+			r.run("mqhk run --target ORDERS --apply # exit 3: log-full")
 			if !hasFirstReceiver(r) {
 				r.t.Fatal("a receiver inside the window was deleted")
 			}
-			r.run(`mqhk plan --need 100KiB | grep 'recovery_window = "2d"'`)
-			r.replaceInPolicy(`target "ORDERS" {`, "target \"ORDERS\" {\nrecovery_window = \"2d\"\n")
-			r.run("mqhk run # exit 3: log-full")
-			follow(r)
+			r.takeOption("recovery-window", "100KiB")
 			return "day3"
-		}
-	}
-	// Each function returns the oldest backup that must survive.
-	for name, follow := range map[string]func(*pageRunner) string{
-		"tape":    shortening("apply", func(r *pageRunner) { r.run("mqhk run --target ORDERS --apply # exit 3: log-full") }),
-		"no save": shortening("plan", func(r *pageRunner) { r.runSection("### Delete without a save", nil) }),
-		"transcript": shortening("plan", func(r *pageRunner) {
-			r.run("mqhk target record > orders.mqt")
-			r.runSection("### Without a connection", nil)
-			r.run("! grep -q ^DLTJRNRCV delete.cl || mqhk sim cl ORDERS --file delete.cl")
-		}),
+		},
+		"mode plan": func(r *pageRunner) string {
+			setPolicy(r, "plan", "14d")
+			r.takeOption("recovery-window", "100KiB")
+			return "day3"
+		},
+		"transcript": func(r *pageRunner) string {
+			setPolicy(r, "plan", "14d")
+			r.takeOptionByTranscript("recovery-window", "100KiB")
+			return "day3"
+		},
 		"another ASP": func(r *pageRunner) string {
 			setPolicy(r, "plan", "14d")
 			r.runCL("SAVOBJ OBJ(AMQA*) LIB(QMORDERS) DEV(TAP01) OBJTYPE(*JRNRCV)") // a tape is no copy for the window
 			r.run("mqhk sim fault ORDERS asp 500")
-			r.addTargetBlock("### Archive through another ASP")
-			r.runSection("### Archive through another ASP", nil)
+			r.takeOption("store", "100KiB")
 			return "day1"
 		},
 	} {

@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
+	"github.com/mqhk/mqhk/internal/testutil/printededit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -178,24 +179,6 @@ func (r *pageRunner) addToPolicy(lines string) {
 	r.writeStepFile("mqhk.d/policy.hcl", strings.TrimSuffix(r.run("cat mqhk.d/policy.hcl"), "}\n")+lines+"}\n")
 }
 
-func (r *pageRunner) replaceInPolicy(from, to string) {
-	r.t.Helper()
-	r.writeStepFile("mqhk.d/policy.hcl", strings.ReplaceAll(r.run("cat mqhk.d/policy.hcl"), from, to))
-}
-
-// lastTargetBlock matches an example whose policy ends with a target block. Group 1 is that block.
-var lastTargetBlock = regexp.MustCompile("(?ms)^( *target \".*?)^ *}\n *```$")
-
-// addTargetBlock copies the target block of a section's first example into the policy of emergencyConfig.
-func (r *pageRunner) addTargetBlock(heading string) {
-	r.t.Helper()
-	match := lastTargetBlock.FindStringSubmatch(r.section(heading))
-	if match == nil {
-		r.t.Fatalf("section %q has no target block", heading)
-	}
-	r.addToPolicy(match[1])
-}
-
 // newEmergencyRunner returns a runner with the simulated queue manager QM1, which has a
 // workload. MQ commands such as strmqm operate on it. initFlags are for "mqhk sim init".
 func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
@@ -216,7 +199,7 @@ func newEmergencyRunner(t *testing.T, page, initFlags string) *pageRunner {
 func TestDiskFullPage(t *testing.T) {
 	testrun.Integration(t)
 	const (
-		apply  = "mqhk run --target QM1 --apply"
+		apply  = "mqhk run --policy nightly --target QM1 --apply"
 		images = "rcdmqimg -m QM1 -l -t all '*'"
 	)
 	runner := newEmergencyRunner(t, "disk-full.md", "--file-system 5MiB")
@@ -229,20 +212,19 @@ func TestDiskFullPage(t *testing.T) {
 	runner.run("mqhk status --fail-on warning # exit 3: disk-filling")
 	runner.run("mqhk plan --policy fast-startup # exit 3: other-policy-keeps")
 
-	applies := 0
-	runner.beforeCommand = map[string]func(){
+	runner.rewrite = strings.NewReplacer("20GiB", "3MiB").Replace
+	var edit printededit.Edit
+	runner.runSection("## Free space", map[string]func(){
 		apply: func() {
-			applies++
-			if applies == 2 { // step 4
-				runner.addTargetBlock("## Free space")
+			option := runner.findOption("mqhk plan --target QM1 --need 20GiB", "media-recovery")
+			if !strings.Contains(option, apply) {
+				t.Errorf("the option does not have the command of the page:\n%s", option)
 			}
+			edit = runner.followEdit(option)
 		},
-		images: func() {
-			runner.replaceInPolicy(`"fast-startup"`, `"conservative"`)
-			runner.run("mqhk plan # exit 3: restore-required")
-		},
-	}
-	runner.runSteps()
+	})
+	runner.undoEdit(edit)
+	runner.run(apply)
 	runner.run("mqhk sim advance 10m > workload.txt && grep 'messages put' workload.txt && ! grep failed workload.txt")
 	runner.run("mqhk plan")
 }

@@ -42,7 +42,7 @@ var reportEnums = map[string]string{
 	"Segment.state":            "current online saved freed partial zeroed empty reuse absent unknown",
 	"Segment.afterwards":       "delete archive+delete migrate remove-by-mq",
 	"Action.outcome":           "planned done failed pending retry unknown skipped",
-	"ReclaimStep.cost":         "nothing images limits min-age keep-newest margin store unsaved media-recovery restart",
+	"ReclaimStep.cost":         "nothing images limits store media-recovery keep-newest margin delete-unsaved recovery-window",
 }
 
 // generateReportSchema derives the schema from the Go types and their comments.

@@ -201,8 +201,10 @@ func TestReplayForecastAfterImages(t *testing.T) {
 			s.Request.PreviousResults = []sdk.Result{{Action: "command-1", State: sdk.Done}}
 			s.Request.Storage.Images.LogSamples = []sdk.LogSample{{Bytes: 20 * extent, Period: day}}
 		})
-		if got := finding.Has(plan.Findings, finding.DiskFilling); got != want {
-			t.Errorf("replay in extent %d: got %v, want a warning: %t", replayIn, plan.Findings, want)
+		kept := plan.Space.Kept
+		fillsDisk := kept.ExpectedUse > plan.Space.Disk.Size/100*finding.CriticalPercent
+		if fillsDisk != want {
+			t.Errorf("replay in extent %d: got %+v, want it to fill the disk: %t", replayIn, kept, want)
 		}
 	}
 }

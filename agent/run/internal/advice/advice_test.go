@@ -42,11 +42,12 @@ func newRequest(bytes int64) Request {
 	task := policies.Task{Name: "extents", Store: "vault"}
 	task.Strategy = recovery.Conservative
 	task.Unsaved = recovery.DeleteUnsaved
+	task.Allow = append(task.Allow, policies.Capability{Kind: policies.AllowArchive})
 	return Request{
 		Env:      operation.Env{Gate: connect.NewGate(connect.Plan, nil), Stores: map[string]connect.Store{"vault": {Kind: "directory"}}},
 		Bytes:    bytes,
 		Task:     guard.Task{Task: task, Target: target, Driver: drivers.For(target), Constraints: make([]guard.Constraint, 1)},
-		Edit:     func([]finding.Edit) (editor.Plan, error) { return editor.Plan{}, nil },
+		Edit:     func([]finding.Edit, bool) (editor.Plan, error) { return editor.Plan{}, nil },
 		Snapshot: snapshot.New(platform.Snapshot{Inventories: []recovery.Inventory{extentInventory()}}),
 	}
 }
@@ -73,8 +74,14 @@ func TestFreeSpaceSteps(t *testing.T) {
 	}{
 		{name: "the current policy frees enough", bytesToFree: 200, steps: "nothing:100-101 media-recovery:102-103", met: true},
 		{name: "more is requested than can be freed", bytesToFree: 401, steps: "nothing:100-101 media-recovery:102-103"},
-		{name: "the task names no store", bytesToFree: 300, change: func(r *Request) { r.Task.Store = "" },
-			steps: "nothing:100-101 media-recovery:102-103+", missing: "names no store", met: true},
+		{name: "a declared store is offered", bytesToFree: 300, change: func(r *Request) { r.Task.Store = "" },
+			steps: "nothing:100-101 media-recovery:102-103", met: true},
+		{name: "no store is declared", bytesToFree: 300, change: func(r *Request) {
+			r.Task.Store = ""
+			r.Stores = nil
+		}, steps: "nothing:100-101 media-recovery:102-103+", missing: "no store is declared", met: true},
+		{name: "the task may not archive", bytesToFree: 300, change: func(r *Request) { r.Task.Allow = nil },
+			steps: "nothing:100-101 media-recovery:102-103+", missing: `lacks "archive"`, met: true},
 		{name: "store not configured", bytesToFree: 300, change: func(r *Request) { r.Stores = nil },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
 		{name: "the store is external", bytesToFree: 300, change: func(r *Request) { r.Stores["vault"] = connect.Store{Kind: storecheck.ExternalKind} },
@@ -116,6 +123,9 @@ func TestFreeSpaceSteps(t *testing.T) {
 				t.Errorf("blocked %q, met %t", got.Blocked, got.Met)
 			}
 			for _, s := range got.Steps {
+				if s.SegmentsToArchive > 0 && len(s.Prerequisites) == 0 && s.Store != "vault" {
+					t.Errorf("step %s names store %q, want vault", s.Cost, s.Store)
+				}
 				if len(s.Prerequisites) > 0 && !strings.Contains(strings.Join(s.Prerequisites, "; "), test.missing) {
 					t.Errorf("missing %q, want %q", s.Prerequisites, test.missing)
 				}
