@@ -60,7 +60,7 @@ var (
 // must be critical before the queue manager finds the disk full, and a channel must hear of it at most
 // twice, unless the warning ends over a weekend. A disk that is enlarged as the alarm says must not fill. The test logs the error of each forecast.
 func TestFillingDisks(t *testing.T) {
-	for _, n := range diskSiteNumbers(t, 60, 1, 2) {
+	for _, n := range diskSiteNumbers(t, 60, 51, 52) {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			c := drawFillingDiskCase(testrun.Rand(n))
 			t.Logf("%+v", c)
@@ -133,7 +133,7 @@ func (c fillingDiskCase) test(s diskSite) {
 			s.notify()
 		}
 		alarm, _ := s.diskAlarm()
-		mustWait := strings.Contains(alarm.Remedy, "look at the amount again") && now.Sub(firstWorkingDay) < 20*time.Hour
+		mustWait := strings.Contains(alarm.Remedy, "look at the amount again") && now.Sub(firstWorkingDay) < day
 		if hasWarned && alarm.Code == "" {
 			// Whether to warn is judged by the average day, which a weekend lowers.
 			if !isWeekend(now) && !isWeekend(now.Add(-day)) {

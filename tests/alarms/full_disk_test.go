@@ -211,7 +211,7 @@ var (
 // disk must gain what the option promises. After another night, each backup that the option has not given
 // up must roll forward, and so must that of the bystander.
 func TestFullDisks(t *testing.T) {
-	for _, n := range diskSiteNumbers(t, 150, 1, 2, 3) {
+	for _, n := range diskSiteNumbers(t, 150, 2, 5, 23, 29) {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			c := drawFullDiskCase(testrun.Rand(n))
 			t.Logf("%+v", c)

@@ -151,7 +151,7 @@ func TestFirstPlanSuggestsTheFirstRun(t *testing.T) {
 	s.wantText(s.do("plan --policy conservative"), "Next: mqhk run --policy conservative --apply")
 }
 
-// This is step 4 of docs/disk-full.md.
+// The policy has the settings of the option media-recovery of plan --need.
 func TestRemedyAfterArchivingInAnEmergency(t *testing.T) {
 	testrun.Integration(t)
 	s := newSite(t)

@@ -39,8 +39,9 @@ type Request struct {
 	SameLog []string
 	Task    string // POLICY/TASK
 	Edits   []finding.Edit
-	// OnlyRelax keeps an edit from making the recovery window of Task longer. The other retention
-	// settings are never changed so that they keep more.
+	// OnlyRelax is set for the options of "mqhk plan --need". It keeps an edit from making the recovery
+	// window of Task longer; the other retention settings are never changed so that they keep more.
+	// Only such a request can stop a task from saving segments.
 	OnlyRelax bool
 	// MovesWindow is set if the edits let the log of the recovery window move to a store. They then also
 	// apply to each other task whose window would keep that log on the system, and no window gets
@@ -231,7 +232,7 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 
 	var changes []Change
 	for _, edit := range edits {
-		keepsMore, isRetention := compareRetention(own.RetentionRule(), edit)
+		keepsMore, isRetention := r.compareRetention(own.RetentionRule(), edit)
 		// If the window is already shorter than a temporary one, the operator may be halfway through older
 		// advice. New instructions would give that short window as the value to set back.
 		mayLengthen := edit.Setting == "recovery_window" && !r.OnlyRelax && edit.Until == ""
@@ -259,7 +260,7 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 		}
 		for _, other := range others {
 			binds := other.isInModeApply() || isWindow(edit) && windowsBind
-			keepsMore, _ := compareRetention(other.RetentionRule(), edit)
+			keepsMore, _ := r.compareRetention(other.RetentionRule(), edit)
 			if binds && (keepsMore || r.MovesWindow && other.window() > 0 && holdsWindowBack(other, edit)) {
 				changes = append(changes, e.change(instance, other, edit)...)
 			}
@@ -395,7 +396,7 @@ func withInheritedWindow(changes []Change, own policyTask, others []policyTask, 
 
 // compareRetention reports whether a rule keeps more log than it would with an edit. isRetention is
 // false for a setting that does not decide which log is kept.
-func compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore, isRetention bool) {
+func (r Request) compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore, isRetention bool) {
 	text := strings.Trim(edit.Value, `"`)
 	number, _ := strconv.Atoi(text) // an invalid value is found when the block is checked
 	switch edit.Setting {
@@ -415,6 +416,9 @@ func compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore
 		strategy, _ := recovery.ParseStrategy(text)
 		return rule.Strategy < strategy, true
 	case "unsaved":
+		if !r.OnlyRelax { // a task that saves the segments keeps them only while its store is full or unusable
+			return rule.Unsaved == recovery.DeferUnsaved, true
+		}
 		unsaved, _ := recovery.ParseUnsaved(text)
 		return rule.Unsaved < unsaved, true
 	}

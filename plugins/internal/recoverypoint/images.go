@@ -244,9 +244,27 @@ func (p Planner) addDueImages(ctx context.Context, option *sdk.ImageOption, inpu
 	if history.Measured != nil {
 		likely = max(likely, history.Measured.Bytes)
 	}
+	if size := p.extentSize(); size > 0 { // even small images can begin a new extent
+		likely = (likely/size + 1) * size
+	}
 	option.DueBytes = min(likely, forecast.images.Bytes)
 	option.DueFromFree = room
 	option.OldestUnit = forecast.units.long.Segment
+}
+
+// extentSize returns the size that all segments on the disk have, or 0 if they differ, as receivers do.
+func (p Planner) extentSize() int64 {
+	var size int64
+	for _, s := range p.inventory().Segments {
+		if s.State == recovery.Absent {
+			continue
+		}
+		if size > 0 && s.Bytes != size {
+			return 0
+		}
+		size = s.Bytes
+	}
+	return size
 }
 
 func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *sdk.ImageOption {

@@ -107,7 +107,7 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 		text = fmt.Sprintf("This gives up no backup of the recovery window: those started after %s remain usable.", usableSince.Format(layout))
 	}
 	if step.Rule.Unsaved == recovery.DeleteUnsaved && r.Rule.Unsaved != recovery.DeleteUnsaved {
-		text += " No copy of the deleted log will exist."
+		text = "No copy of the deleted log will exist. " + text
 	}
 	return text
 }

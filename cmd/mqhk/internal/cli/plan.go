@@ -48,8 +48,9 @@ If the plan has nothing to do, no file is written, and the exit status is 1. A
 comparison of policies cannot be saved; choose one with --policy.
 
 Use --need when a disk is filling up. The report then also lists ways to free
-space, including media images, each with its command. The options that give up
-least come first. They are suggestions and are not part of the plan.`,
+space, each with its edit, its commands and what to do afterwards. Those that give up
+no backup of the recovery window come first. The options are suggestions and are not
+part of the plan.`,
 		Example: `  mqhk plan --policy conservative --transcript orders.mqt
   mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format html > plan.html
   mqhk plan --policy conservative --target QM1 --need 20GiB`,
