@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
+	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -48,6 +49,9 @@ type Request struct {
 
 // FreeSpace returns the steps, and a finding if each of them frees too little.
 func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Finding) {
+	store := storecheck.Checker{Env: r.Env, Task: r.Task}
+	r.CanArchive = r.CanArchive && store.CheckWritable(ctx) == nil
+
 	var options recovery.ReclaimPlan
 	// Raising an exceeded limit is one of the steps.
 	isObstacle := func(f finding.Finding) bool { return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded }

@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -53,12 +54,25 @@ func (c Checker) Obstacles(ctx context.Context, logPath string) []string {
 		}
 		obstacles = append(obstacles, text)
 	}
+	if err := c.CheckWritable(ctx); err != nil && len(obstacles) == 0 {
+		obstacles = append(obstacles, "store "+name+" is not writable: "+err.Error()+"; give mqhk's user a directory of its own there")
+	}
 	if backend := c.Backends[name]; backend != nil && len(obstacles) == 0 {
 		if err := checkListing(ctx, backend, c.Task.Target.ManagerName()); err != nil {
 			obstacles = append(obstacles, "store "+name+" cannot be read: "+err.Error())
 		}
 	}
 	return obstacles
+}
+
+// CheckWritable returns an error if the task has a directory store to which this user cannot write.
+// That is no finding of an ordinary plan, which another user than the agent's may make.
+func (c Checker) CheckWritable(ctx context.Context) error {
+	local, ok := c.Backends[c.Task.Store].(store.Local)
+	if !ok {
+		return nil
+	}
+	return stall.Do(ctx, "checking store "+c.Task.Store, func(context.Context) error { return fsys.CheckWritable(local.Path()) })
 }
 
 // checkListing begins to list a store. The plan has not read a store that no task uses.
