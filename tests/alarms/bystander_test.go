@@ -225,6 +225,8 @@ func (s bystanderSite) settings(target string) string {
 	return notASetting.ReplaceAllString(tasks, "")
 }
 
+var aboutUnsaved = regexp.MustCompile(`unsaved = .*|If it was never saved, .*`)
+
 var segmentName = regexp.MustCompile(`AMQA\d{6}|S\d{7}\.LOG`)
 
 // undisturbed has the bystander's state after the last night without an incident, by the site's description.
@@ -292,8 +294,16 @@ func (i editIncident) test(t *testing.T) {
 	if !edit.IsTemporary() {
 		return
 	}
+	if i.option != "" && strings.Contains(s.settings(i.target()), "fast-startup") { // as the option says
+		s.do(`sim control -- rcdmqimg -m QM1 -t all *`)
+	}
 	s.check(edit.Undo(s.path("config")))
-	if after := s.settings(i.target()); after != settings {
+	after := s.settings(i.target())
+	if i.option != "" && strings.Contains(after, `unsaved = "save"`) { // an option that moves log to a store says that this stays
+		after = aboutUnsaved.ReplaceAllString(strings.TrimSpace(after), "")
+		settings = aboutUnsaved.ReplaceAllString(strings.TrimSpace(settings), "")
+	}
+	if after != settings {
 		t.Errorf("after the undo, the settings are\n%s\nwant\n%s", after, settings)
 	}
 	s.night()

@@ -251,7 +251,7 @@ func editsBetween(from recovery.RetentionRule, step recovery.Step) []finding.Edi
 		stays       = ""
 		afterApply  = "When the disk has room again"
 		afterBackup = "When you have taken a new backup, and the disk has room for the longer window"
-		afterImages = "When new media images have been recorded, and `mqhk plan` no longer reports segment-archived"
+		afterImages = "When the disk has room, record media images, and before the next apply"
 		afterRepair = "When the log can be copied again"
 	)
 	to := step.Rule
