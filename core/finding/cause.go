@@ -105,6 +105,14 @@ func sameStep(cause, effect Finding) bool {
 	return sameObject(cause, effect) && cause.Remedy == effect.Remedy
 }
 
+// sameStepForImages disregards the object [DiskSpace], which only says why the images were left out.
+func sameStepForImages(cause, effect Finding) bool {
+	if cause.Object == DiskSpace {
+		cause.Object = ""
+	}
+	return sameStep(cause, effect)
+}
+
 func warningOfSameObject(cause, effect Finding) bool {
 	return effect.Severity < Critical && sameObject(cause, effect)
 }

@@ -47,18 +47,10 @@ func (p Planner) inventory() recovery.Inventory { return p.Decision.Managers[0].
 func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Input) (explainsLag bool) {
 	name := p.Request.Target.Name
 	skip := func(isWarning bool, reason, remedy string) {
-		f := finding.ForTarget(name, finding.ImagesNotRecorded, "media images skipped: %s", reason)
-		if !isWarning {
-			f = f.WithSeverity(finding.Info)
-		}
-		if remedy != "" {
-			f = f.WithRemedy("%s", remedy)
-		}
-		plan.Findings = append(plan.Findings, f)
+		plan.Findings = append(plan.Findings, p.imagesSkipped(isWarning, reason, remedy))
 	}
 	skipForSpace := func(isWarning bool, reason, remedy string) {
-		skip(isWarning, reason, remedy)
-		plan.Findings[len(plan.Findings)-1].Object = finding.DiskSpace
+		plan.Findings = append(plan.Findings, p.imagesSkipped(isWarning, reason, remedy).About(finding.DiskSpace))
 	}
 	if reason := p.obstacle(); reason != "" {
 		skip(false, reason, "")
@@ -128,6 +120,18 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		plan.Replan = true
 	}
 	return true
+}
+
+// imagesSkipped says why a plan has no media images. An empty remedy stands for that of the catalog.
+func (p Planner) imagesSkipped(isWarning bool, reason, remedy string) finding.Finding {
+	f := finding.ForTarget(p.Request.Target.Name, finding.ImagesNotRecorded, "media images skipped: %s", reason)
+	if !isWarning {
+		f = f.WithSeverity(finding.Info)
+	}
+	if remedy != "" {
+		f = f.WithRemedy("%s", remedy)
+	}
+	return f
 }
 
 // diskAfter returns the disk as the removals leave it.
