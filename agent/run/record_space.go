@@ -65,10 +65,10 @@ func recordDisks(results []result, watch record.Watch, isRecorded bool) {
 func (res result) logDisk(watch record.Watch) disk.LogDisk {
 	log := watch.LogDisk(res.job.name())
 	if res.keptLog != nil {
-		wasCritical := log.Kept.WasCritical
+		lastSeverity := log.Kept.LastSeverity
 		log.Kept = *res.keptLog
 		log.Kept.At = watch.At
-		log.Kept.WasCritical = wasCritical
+		log.Kept.LastSeverity = lastSeverity
 	}
 	return log
 }

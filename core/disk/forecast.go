@@ -2,6 +2,7 @@ package disk
 
 import (
 	"fmt"
+	"math"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -36,16 +37,17 @@ type KeptLog struct {
 	// ImageBytes is the room that media images need before the log can be removed.
 	ImageBytes int64 `json:"image_bytes,omitzero"`
 
-	// ExpectedUse is the usage that the disk reaches before any log is released, if the days are
-	// average. It decides whether there is a warning, and is 0 if the next nightly run frees log.
-	ExpectedUse int64 `json:"expected_use,omitzero"`
+	// Wait is the time until any of the kept log is released, and ExpectedUse is the usage by then if the
+	// days are average. ExpectedUse decides whether a warning begins. Both are 0 if the next nightly run frees log.
+	Wait        time.Duration `json:"wait,omitzero"`
+	ExpectedUse int64         `json:"expected_use,omitzero"`
 	// These are bounds for the log of a busy day. They correct the measured growth of the disk, which
 	// may be from a quiet week, or include other files.
 	MinBytesPerDay int64 `json:"min_bytes_per_day,omitzero"`
 	MaxBytesPerDay int64 `json:"max_bytes_per_day,omitzero"`
 
-	// WasCritical is set by the agent if the forecast was critical at the last measurement.
-	WasCritical bool `json:"was_critical,omitzero"`
+	// LastSeverity is set by the agent. It is the result of [LogDisk.Severity] at the last measurement.
+	LastSeverity finding.Severity `json:"last_severity,omitzero"`
 }
 
 // Release is log that mqhk may remove after some time.
@@ -85,17 +87,15 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 	if isTooFull {
 		alarm.need = max(l.Excess(percentToEndAlarm(warningPercent)), 1)
 	}
-	isCritical := l.IsCritical(now)
-	if !isCritical && l.Kept.ExpectedUse <= l.Used()-l.Excess(finding.CriticalPercent) {
+	severity := l.Severity(now)
+	if severity == finding.Info {
 		return alarm, isTooFull
 	}
 
 	if !isTooFull {
-		alarm.Finding = l.filling(target, "").WithSeverity(finding.Warning)
+		alarm.Finding = l.filling(target, "").WithSeverity(severity)
 	}
-	if isCritical {
-		alarm.Severity = finding.Critical
-	}
+	alarm.Severity = max(alarm.Severity, severity)
 	busiest := l.busiestDay()
 	perDay := int64(busiest.total())
 	alarm.Message = fmt.Sprintf("%s, and grows by up to %s a day; %s", l.describeUsage(), humanize.Bytes(perDay), l.Kept.Reason)
@@ -148,14 +148,36 @@ func (a Alarm) withRemedy(step string) finding.Finding {
 	return a.WithRemedy("%s Do not delete log by hand.", step)
 }
 
-// IsCritical reports whether the kept log will fill the disk so soon after now that a person is needed.
-func (l LogDisk) IsCritical(now time.Time) bool {
+// Severity returns the severity of the forecast alone, which is [finding.Info] if the kept log fits.
+func (l LogDisk) Severity(now time.Time) finding.Severity {
+	switch {
+	case l.Size == 0:
+		return finding.Info
+	case l.isCritical(now):
+		return finding.Critical
+	case l.Kept.ExpectedUse > l.Used()-l.Excess(finding.CriticalPercent):
+		return finding.Warning
+	case l.Kept.LastSeverity > finding.Info && !l.fullAt(l.busiestDay(), l.Kept.At.Add(l.Kept.Wait)).IsZero():
+		return finding.Warning // a quiet weekend lowers the average, but is no evidence that the log fits
+	}
+	return finding.Info
+}
+
+// MayBeCritical reports whether the forecast would be critical if all growth of the disk were log. The
+// disk may have grown since the last plan, and only a new plan can tell log from other files.
+func (l LogDisk) MayBeCritical(now time.Time) bool {
+	l.Kept.MaxBytesPerDay = math.MaxInt64
+	return l.isCritical(now)
+}
+
+// isCritical reports whether the kept log will fill the disk so soon after now that a person is needed.
+func (l LogDisk) isCritical(now time.Time) bool {
 	if l.Size == 0 || l.Kept.Duration == 0 || !l.History.coversDay() {
 		return false
 	}
 	isFullWithin := func(wait time.Duration, growth dayProfile) bool { return !l.fullAt(growth, now.Add(wait)).IsZero() }
 	busiest := l.busiestDay()
-	if !l.Kept.WasCritical {
+	if l.Kept.LastSeverity != finding.Critical {
 		return isFullWithin(criticalWithin, busiest)
 	}
 	// A few more free bytes can move the time from one evening to the next morning. That must not end the alarm.

@@ -42,7 +42,14 @@ func TestAlarm(t *testing.T) {
 	willFill := func(l *LogDisk) { l.Kept.ExpectedUse = l.Size }
 	wasCritical := func(l *LogDisk) {
 		willFill(l)
-		l.Kept.WasCritical = true
+		l.Kept.LastSeverity = finding.Critical
+	}
+	// The weekend has lowered the average, so that ExpectedUse no longer calls for a warning.
+	afterWeekend := func(last finding.Severity, wait time.Duration) func(*LogDisk) {
+		return func(l *LogDisk) {
+			l.Kept.LastSeverity = last
+			l.Kept.Wait = wait
+		}
 	}
 	measuredFor := func(period time.Duration) func(*LogDisk) {
 		return func(l *LogDisk) {
@@ -65,6 +72,9 @@ func TestAlarm(t *testing.T) {
 		"full after a day":              {250, willFill, finding.Warning, "2026-06-09T01:00"},
 		"was critical, 35 hours":        {350, wasCritical, finding.Critical, "2026-06-09T11:00"},
 		"was critical, 37 hours":        {370, wasCritical, finding.Warning, "2026-06-09T13:00"},
+		"a warning stays":               {500, afterWeekend(finding.Warning, 3*day), finding.Warning, "2026-06-10T02:00"},
+		"busy days would fit too":       {500, afterWeekend(finding.Warning, 2*day), none, ""},
+		"there was no warning":          {500, afterWeekend(none, 3*day), none, ""},
 		"half a day of measurements":    {200, measuredFor(12 * time.Hour), finding.Warning, "2026-06-08T17:00"},
 		"a day of measurements":         {200, measuredFor(day), finding.Critical, "2026-06-08T10:00"},
 		"other files have grown":        {230, func(l *LogDisk) { l.Kept.MaxBytesPerDay = 120 * mebibyte }, none, ""},
@@ -80,9 +90,6 @@ func TestAlarm(t *testing.T) {
 			l := newLogDisk(test.freeMiB, measure(officeWeek...))
 			if test.change != nil {
 				test.change(&l)
-			}
-			if got := l.IsCritical(l.Measured); got != (test.want == finding.Critical) {
-				t.Errorf("IsCritical = %t, want severity %v", got, test.want)
 			}
 			alarm, isAlarm := l.Alarm("QM1", 90, l.Measured)
 			if isAlarm != (test.want != none) || alarm.Severity != test.want || alarm.IsForecast() != (test.fullAt != "") {

@@ -57,8 +57,8 @@ var (
 )
 
 // TestFillingDisks lets a window, a hold or a note fill a disk, and looks at the status each hour. The alarm
-// must be critical before the queue manager finds the disk full, and a channel must hear of it at most
-// twice, unless the warning ends over a weekend. A disk that is enlarged as the alarm says must not fill. The test logs the error of each forecast.
+// must be critical before the queue manager finds the disk full, it must not end, and a channel must hear of it
+// at most twice. A disk that is enlarged as the alarm says must not fill. The test logs the error of each forecast.
 func TestFillingDisks(t *testing.T) {
 	for _, n := range diskSiteNumbers(t, 60, 51, 52) {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
@@ -107,15 +107,20 @@ func (s diskSite) isFull() bool {
 	})
 }
 
-func (c fillingDiskCase) test(s diskSite) {
+// keepLog starts the workload on a disk with so many free bytes, and adds the hold or the note.
+func (c fillingDiskCase) keepLog(s diskSite, free int64) {
 	s.do("sim workload QM1 quiet; sim advance 2m")
-	s.limitDisk(int64(c.FreeDays * bytesPerWorkingDay[c.Platform]))
+	s.limitDisk(free)
 	switch c.Keeper {
 	case "hold":
 		s.do(fmt.Sprintf("hold QM1 --reason audit --until %dh", 24*keptDays))
 	case "note":
 		s.do("note data-backup QM1 yearly")
 	}
+}
+
+func (c fillingDiskCase) test(s diskSite) {
+	c.keepLog(s, int64(c.FreeDays*bytesPerWorkingDay[c.Platform]))
 
 	// The amount to enlarge cannot be right before the first working day is over, and the remedy says so.
 	firstWorkingDay := s.now()
@@ -135,11 +140,7 @@ func (c fillingDiskCase) test(s diskSite) {
 		alarm, _ := s.diskAlarm()
 		mustWait := strings.Contains(alarm.Remedy, "look at the amount again") && now.Sub(firstWorkingDay) < day
 		if hasWarned && alarm.Code == "" {
-			// Whether to warn is judged by the average day, which a weekend lowers.
-			if !isWeekend(now) && !isWeekend(now.Add(-day)) {
-				s.Fatalf("at %s, the warning has ended", now)
-			}
-			s.told = nil
+			s.Fatalf("at %s, the warning has ended", now)
 		}
 		hasWarned = alarm.Code != ""
 		if amount := enlargement.FindStringSubmatch(alarm.Remedy); amount != nil && c.Enlarges && !mustWait {
@@ -205,6 +206,10 @@ func (c fillingDiskCase) checkForecast(s diskSite, critical, announced time.Time
 func (c fillingDiskCase) checkEnlargement(s diskSite, bytes int64) {
 	s.do("? run") // it measures the free space
 	s.limitDisk(s.statusOfQM1().LogSpace.Free + bytes)
+	s.do("? run")
+	if alarm, ok := s.diskAlarm(); ok {
+		s.Errorf("the disk has been enlarged, but the alarm stays: %s", alarm.Message)
+	}
 	days := keptDays + 7
 	if c.Keeper == "note" { // it has no end, and the amount is for a week
 		days = 7
@@ -219,4 +224,54 @@ func (c fillingDiskCase) checkEnlargement(s diskSite, bytes int64) {
 		s.do("? run --apply")
 	}
 	s.Logf("enlargement: the disk was then at most %d%% full", fullest)
+}
+
+// TestSuddenGrowth lets a disk grow within hours by far more than all the log that the night's run has seen.
+// If that is log, the alarm must be critical before the disk reaches its threshold. If it is another file,
+// which does not grow any further, there must be no critical alarm.
+func TestSuddenGrowth(t *testing.T) {
+	testrun.Integration(t)
+	quietSite := func(t *testing.T, platform mq.Platform, free int64) diskSite {
+		c := fillingDiskCase{Platform: platform, Keeper: "window", HasAgent: true}
+		s := newDiskSite(t, platform, "", c.policy(), 0)
+		c.keepLog(s, free)
+		s.do("sim advance 23h; sim advance --agent 5h")
+		if alarm, ok := s.diskAlarm(); ok {
+			t.Fatalf("the quiet site has an alarm: %s", alarm.Message)
+		}
+		return s
+	}
+	for _, platform := range []mq.Platform{mq.Multiplatforms, mq.IBMi} {
+		t.Run("log on "+string(platform), func(t *testing.T) {
+			s := quietSite(t, platform, int64(40*bytesPerWorkingDay[platform]))
+			s.do("sim workload QM1 office")
+			for range 4 * 24 {
+				s.do("sim advance --agent 15m")
+				alarm, _ := s.diskAlarm()
+				if percent := s.statusOfQM1().LogSpace.Percent(); percent >= 80 {
+					t.Fatalf("the disk is %d%% full, and the alarm has not been critical: %s", percent, alarm.Message)
+				}
+				if alarm.Severity == finding.Critical {
+					t.Log(s.now(), alarm.Message)
+					return
+				}
+			}
+			t.Fatal("the disk has not filled")
+		})
+	}
+	t.Run("another file", func(t *testing.T) {
+		s := quietSite(t, mq.Multiplatforms, 50<<20)
+		dirs, err := filepath.Glob(s.path("estate/systems/*/var/mqm/qmgrs/QM1"))
+		s.check(err)
+		s.check(os.WriteFile(filepath.Join(dirs[0], "dump"), make([]byte, 30<<20), 0o600))
+		for range 2 * 12 {
+			s.do("sim advance --agent 5m")
+			if alarm, _ := s.diskAlarm(); alarm.Severity == finding.Critical {
+				t.Fatal(alarm.Message)
+			}
+		}
+		if free := s.statusOfQM1().LogSpace.Free; free > 20<<20 {
+			t.Errorf("%d bytes are free, so the file is not on the disk of the log", free)
+		}
+	})
 }

@@ -15,7 +15,8 @@ import (
 )
 
 // Rechecks returns the tasks (POLICY/TASK) whose dry run can end a warning or critical finding of
-// a target. Each has the time when it last found something new, by the clock of [record.Watch].
+// a target, or can tell whether the fast growth of its disk is log.
+// Each has the time when it last found something new, by the clock of [record.Watch].
 // In a new process that may be later, up to the time of the task's last run. It is zero for a new task.
 func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time, error) {
 	if err := f.refresh(ctx, name); err != nil {
@@ -24,12 +25,13 @@ func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	findings, tasks := f.presentFindings(name)
+	watch := f.watches[name]
 	rechecks := map[string]time.Time{}
 	for _, task := range tasks {
 		runs := cmp.Or(f.runsByTask[name][task.entry.Name], &taskRuns{})
 		// A verification reads all copies, and a damaged one does not repair itself.
 		isDamaged := task.Plugin == "" && slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == finding.CopyDamaged })
-		if slices.ContainsFunc(findings, task.canEnd) && !isDamaged {
+		if slices.ContainsFunc(findings, task.canEnd) && !isDamaged || watch.LogDisk(task.entry.Name).MayBeCritical(watch.At) {
 			rechecks[task.entry.Name] = runs.changed
 		}
 	}

@@ -124,7 +124,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 }
 
 // nextKeptLog returns the value of watch.KeptLog after a run has planned some tasks, if any. It notes
-// which forecasts are critical, because those stay critical for longer.
+// the severity of each forecast, because it takes more to end an alarm than to avoid one.
 func nextKeptLog(previous, watch record.Watch, planned map[string]disk.KeptLog, now time.Time) map[string]disk.KeptLog {
 	all := map[string]disk.KeptLog{}
 	maps.Copy(all, previous.KeptLog)
@@ -139,8 +139,8 @@ func nextKeptLog(previous, watch record.Watch, planned map[string]disk.KeptLog, 
 		}
 		log := watch.LogDisk(task)
 		log.Kept = kept
-		log.Kept.WasCritical = previous.LogDisk(task).IsCritical(now)
-		kept.WasCritical = log.IsCritical(now)
+		log.Kept.LastSeverity = previous.LogDisk(task).Severity(now)
+		kept.LastSeverity = log.Severity(now)
 		all[task] = kept
 	}
 	return all

@@ -34,15 +34,19 @@ func (p Planner) keptLog(window windowForecast, holds holdForecast, plan sdk.Spa
 		kept.Duration = window.length + day // the next run records the point from which the window counts
 		kept.Reason = fmt.Sprintf("the recovery window of %s keeps the log", humanize.Duration(window.length))
 	}
-	if window.wait > day && window.growth() > 0 {
-		kept.ExpectedUse = used + window.growth()
+	if window.wait > day {
+		kept.Wait = window.wait
 		kept.Reason = "the recovery window releases no log until about " + FormatTimeAfter(kept.At, window.wait)
+		if window.growth() > 0 {
+			kept.ExpectedUse = used + window.growth()
+		}
 	}
 	if holds.wait == 0 {
 		return kept
 	}
 
 	kept.Duration = max(kept.Duration, holds.wait)
+	kept.Wait = max(kept.Wait, holds.wait)
 	kept.IsOpenEnded = !holds.hasEnd
 	kept.MinBytesPerDay = max(kept.MinBytesPerDay, holds.bytesPerDay)
 	kept.ImageBytes = p.laterImages(plan)
