@@ -115,6 +115,9 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 		CanArchive:   p.canArchive && !finding.Has(slices.Concat(checked.Plan.Findings, p.storeRoomFindings), finding.StoreUnusable),
 		IsTranscript: slices.Contains(r.Transcripts, j.target.Name),
 	}
+	if j.mayApply() { // otherwise no apply could show that the store has been repaired
+		request.CopyFailure = r.earlier.CopyFailure(ctx, r.newTargetRecord(j))
+	}
 	if len(r.Constraints(j.target)) > 0 { // the site relies on another policy
 		request.ModeEdit = finding.Set("mode", string(policies.Apply)).Temporary("When the disk has room again")
 	}

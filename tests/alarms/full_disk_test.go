@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"regexp"
+	"runtime"
 	"strconv"
 	"strings"
 	"testing"
@@ -126,6 +127,8 @@ type fullDiskCase struct {
 	HasBacklog       bool // messages stay on a queue, and make the images large
 	FreeKiB          int
 	NeedPercent      int // of the log on the disk; 0 for the amount that the alarm asks for
+	// StoreFails makes the store an archive product that refuses all copies. Only an apply shows that.
+	StoreFails bool
 }
 
 const caseWindow = 3 * day
@@ -149,13 +152,25 @@ func drawFullDiskCase(r *rand.Rand) fullDiskCase {
 	c.HasBacklog = r.IntN(3) == 0
 	c.FreeKiB = oneOf(r, 50, 300, 900)
 	c.NeedPercent = oneOf(r, 0, 10, 20, 30, 45, 65)
+	c.StoreFails = c.Store != "" && r.IntN(3) == 0
+	if c.StoreFails && c.Settings == "" {
+		c.Settings = `unsaved = "save"`
+		c.Store = "named"
+	}
 	return c
 }
 
 func (c fullDiskCase) policy() string {
+	kind := `kind = "directory"`
+	if c.StoreFails {
+		kind = `kind = "command"
+archive = ["/bin/sh", "-c", "echo the pool is full >&2; exit 1", "{key}"]
+verify = ["/bin/sh", "-c", "exit 1", "{key}", "{sha256}"]
+restore = ["/bin/sh", "-c", "exit 1", "{key}"]`
+	}
 	text := ""
 	if c.Store != "" {
-		text = "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\nlibrary = \"QGPL\"\n}\n"
+		text = "store \"vault\" {\n" + kind + "\npath = \"../vault\"\nlibrary = \"QGPL\"\n}\n"
 	}
 	task := c.Window + "\n" + c.Settings
 	if c.Store == "named" {
@@ -204,6 +219,7 @@ var (
 	liftCommand   = regexp.MustCompile(`(?m)^ +mqhk (hold lift \d+)`)
 	reduceCommand = regexp.MustCompile("enter `(RESET QMGR [^`]+)` in runmqsc")
 	storeExample  = regexp.MustCompile(`store "vault" \{[^}]*\}`)
+	failedCopies  = regexp.MustCompile(`archive actions? failed`)
 	givenUpUntil  = regexp.MustCompile(`gives up the backups that were started before (\S+ \S+) UTC.* until they are (\w+) old`)
 )
 
@@ -211,10 +227,13 @@ var (
 // disk must gain what the option promises. After another night, each backup that the option has not given
 // up must roll forward, and so must that of the bystander.
 func TestFullDisks(t *testing.T) {
-	for _, n := range diskSiteNumbers(t, 150, 2, 5, 23, 29) {
+	for _, n := range diskSiteNumbers(t, 150, 2, 5, 23, 29, 106) {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			c := drawFullDiskCase(testrun.Rand(n))
 			t.Logf("%+v", c)
+			if c.StoreFails && runtime.GOOS == "windows" {
+				t.Skip("the store needs /bin/sh")
+			}
 			c.test(newDiskSite(t, c.Platform, c.Create, c.policy(), 0))
 		})
 	}
@@ -245,8 +264,7 @@ func (c fullDiskCase) test(s diskSite) {
 	backups := c.playNights(s)
 	s.limitDisk(int64(c.FreeKiB) << 10)
 	s.do("? run")
-	before := *s.statusOfQM1().LogSpace
-	need := fmt.Sprintf("%dKiB", before.Used()*int64(c.NeedPercent)/100>>10)
+	need := fmt.Sprintf("%dKiB", s.statusOfQM1().LogSpace.Used()*int64(c.NeedPercent)/100>>10)
 	alarm, _ := s.diskAlarm()
 	if advised := advisedNeed.FindStringSubmatch(alarm.Remedy); c.NeedPercent == 0 && advised != nil {
 		need = advised[1]
@@ -255,6 +273,34 @@ func (c fullDiskCase) test(s diskSite) {
 	}
 	bystander := s.state()
 
+	option, hasCopied := c.takeOption(s, need)
+	if !hasCopied { // the page says to look at the options again
+		option, hasCopied = c.takeOption(s, need)
+	}
+	if !hasCopied {
+		s.Fatal("the copies have failed, but the next option needs the same store")
+	}
+	if option == "" {
+		return
+	}
+	if after := s.state(); fmt.Sprint(after) != fmt.Sprint(bystander) {
+		s.Errorf("the bystander has changed from\n%s\nto\n%s", bystander, after)
+	}
+
+	s.limitDisk(100 << 20)
+	s.do("sim advance 6h; ? run --apply; sim workload QM1 stop; sim workload QM2 stop")
+	since := c.usableSince(s, strings.Join(strings.Fields(option), " "))
+	for _, b := range backups {
+		if b.hasNote || b.at.After(since) || b.target == "QM2" {
+			s.rollForward(b)
+		}
+	}
+}
+
+// takeOption takes the first option that is said to suffice, and checks that the disk gains what it promises.
+// It returns the text of the option, or "" if none suffices. hasCopied is false if the store has refused the log.
+func (c fullDiskCase) takeOption(s diskSite, need string) (option string, hasCopied bool) {
+	before := *s.statusOfQM1().LogSpace
 	plan := s.do("plan --target QM1 --fail-on never --need " + need)
 	if lift := liftCommand.FindStringSubmatch(plan); lift != nil && !enoughOption.MatchString(plan) {
 		s.do(lift[1])
@@ -269,9 +315,9 @@ func (c fullDiskCase) test(s diskSite) {
 	match := enoughOption.FindStringSubmatch(plan)
 	if match == nil {
 		s.Log("option taken: none suffices")
-		return
+		return "", true
 	}
-	_, option, _ := strings.Cut(plan, "\nOption "+match[1]+". ")
+	_, option, _ = strings.Cut(plan, "\nOption "+match[1]+". ")
 	option, _, _ = strings.Cut(option, "\n\n")
 	name, _, _ := strings.Cut(option, "\n")
 	s.Log("option taken:", name)
@@ -279,10 +325,17 @@ func (c fullDiskCase) test(s diskSite) {
 		s.followEdit(option)
 	}
 	for _, command := range optionCommand.FindAllStringSubmatch(option, -1) {
-		if command[1] == "mqhk" {
-			s.Log(s.do(command[2] + " --fail-on never"))
-		} else {
+		switch {
+		case command[1] != "mqhk":
 			s.enter(c.Platform, command[1]+" "+command[2])
+		case c.StoreFails: // so does the backup of the configuration
+			report := s.do("? " + command[2])
+			s.Log(report)
+			if failedCopies.MatchString(report) && strings.Contains(option, "Log in a store") {
+				return option, false
+			}
+		default:
+			s.Log(s.do(command[2] + " --fail-on never"))
 		}
 	}
 
@@ -296,18 +349,7 @@ func (c fullDiskCase) test(s diskSite) {
 	if gain := s.statusOfQM1().LogSpace.Free - before.Free; gain < s.parseSize(row[1])-tolerance {
 		s.Errorf("the disk has gained %d KiB, but the option promised %s", gain>>10, row[1])
 	}
-	if after := s.state(); fmt.Sprint(after) != fmt.Sprint(bystander) {
-		s.Errorf("the bystander has changed from\n%s\nto\n%s", bystander, after)
-	}
-
-	s.limitDisk(100 << 20)
-	s.do("sim advance 6h; ? run --apply; sim workload QM1 stop; sim workload QM2 stop")
-	since := c.usableSince(s, strings.Join(strings.Fields(option), " "))
-	for _, b := range backups {
-		if b.hasNote || b.at.After(since) || b.target == "QM2" {
-			s.rollForward(b)
-		}
-	}
+	return option, true
 }
 
 // usableSince returns the time after which the backups must be usable now. An option gives up only

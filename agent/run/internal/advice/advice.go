@@ -45,12 +45,14 @@ type Request struct {
 	IsBlocked    bool
 	CanArchive   bool
 	IsTranscript bool
+	// CopyFailure says why the last apply could not copy a segment to the task's store. It is usually empty.
+	CopyFailure string
 }
 
 // FreeSpace returns the steps, and a finding if each of them frees too little.
 func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Finding) {
 	store := storecheck.Checker{Env: r.Env, Task: r.Task}
-	r.CanArchive = r.CanArchive && store.CheckWritable(ctx) == nil
+	r.CanArchive = r.CanArchive && r.CopyFailure == "" && store.CheckWritable(ctx) == nil
 
 	var options recovery.ReclaimPlan
 	// Raising an exceeded limit is one of the steps.

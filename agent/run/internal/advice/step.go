@@ -131,6 +131,10 @@ func (r Request) storeObstacles(ctx context.Context, store storecheck.Checker, l
 	if obstacles := store.Obstacles(ctx, logPath); len(obstacles) > 0 {
 		return obstacles
 	}
+	if r.CopyFailure != "" {
+		return []string{fmt.Sprintf("the last apply could not copy the log: %s. When you have corrected that, run `mqhk run --policy %s --target %s --apply`",
+			r.CopyFailure, r.Task.Policy, r.Task.Target.Name)}
+	}
 
 	var obstacles []string
 	var bytes int64

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 const (
@@ -122,6 +123,18 @@ func (r *Runs) applyOfLastWeek(ctx context.Context, rec record.Target, now time.
 	return taskSummary{}, false
 }
 
+// CopyFailure returns why the last apply of a task could not copy a segment to its store, or "". Only an
+// apply can find out that an archive product or a bucket refuses copies. task needs no plan.
+func (r *Runs) CopyFailure(ctx context.Context, task record.Target) string {
+	if r.Ledger == nil {
+		return ""
+	}
+	for last := range r.latest(ctx, task, searchedApplies) { // the plan reports a ledger that cannot be read
+		return last.copyFailure
+	}
+	return ""
+}
+
 // isAboutBacklog reports whether f counts segments that exceed max_deletes or max_percent.
 func isAboutBacklog(f finding.Finding) bool {
 	return f.Code == finding.LimitReached && f.Measurement.Value > 0
@@ -133,6 +146,7 @@ type taskSummary struct {
 	lasting     []finding.Subject // of the findings with the trait [finding.WarnsIfLasting]
 	backlog     map[string]int    // the segments that a limit has left for later applies, by queue manager
 	wasHindered bool              // by a failure, a block or a hold
+	copyFailure string            // the evidence of the first archive action that has failed
 
 	isApply      bool
 	hasPlan      bool
@@ -148,6 +162,12 @@ func summarizeTask(t record.Target) taskSummary {
 		}
 		if f.BlocksDeletion || f.Code == finding.OnHold || f.Code == finding.StoppedOnRequest {
 			summary.wasHindered = true
+		}
+	}
+	for _, a := range t.Actions {
+		if a.Kind == sdk.KindArchive && a.Outcome == sdk.Failed {
+			summary.copyFailure = a.Evidence
+			break
 		}
 	}
 	if !slices.ContainsFunc(t.Findings, isAboutBacklog) {
