@@ -2,7 +2,6 @@ package disk
 
 import (
 	"fmt"
-	"math"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -37,8 +36,9 @@ type KeptLog struct {
 	// ImageBytes is the room that media images need before the log can be removed.
 	ImageBytes int64 `json:"image_bytes,omitzero"`
 
-	// Wait is the time until any of the kept log is released, and ExpectedUse is the usage by then if the
-	// days are average. ExpectedUse decides whether a warning begins. Both are 0 if the next nightly run frees log.
+	// Wait is the time until the window has released its oldest log, and the holds and notes have ended. One
+	// without an end counts as a week. ExpectedUse is the usage by then if the days are average, and decides
+	// whether a warning begins. Both are 0 if the next nightly run frees log.
 	Wait        time.Duration `json:"wait,omitzero"`
 	ExpectedUse int64         `json:"expected_use,omitzero"`
 	// These are bounds for the log of a busy day. They correct the measured growth of the disk, which
@@ -99,7 +99,7 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 	busiest := l.busiestDay()
 	perDay := int64(busiest.total())
 	alarm.Message = fmt.Sprintf("%s, and grows by up to %s a day; %s", l.describeUsage(), humanize.Bytes(perDay), l.Kept.Reason)
-	if full := l.fullAt(busiest, l.Measured.Add(maxForecast)); !full.IsZero() {
+	if full := l.announcedTime(severity); !full.IsZero() {
 		alarm.Message = fmt.Sprintf("expected to be full at about %s: %s", full.UTC().Truncate(time.Minute).Format(time.RFC3339), alarm.Message)
 	}
 	if target != "" {
@@ -111,11 +111,23 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 	alarm.need = max(alarm.need, toEndCritical, l.Kept.Removable+1)
 	alarm.isOpenEnded = l.Kept.IsOpenEnded
 	alarm.isProvisional = !l.History.coversWorkingDay()
-	alarm.enlargement = max(sizeFor(l.peakUse(), finding.CriticalPercent)-l.Size, 1)
-	if isTooFull {
-		alarm.enlargement = max(alarm.enlargement, sizeFor(l.Used(), percentToEndAlarm(warningPercent))-l.Size)
-	}
+	// Above its threshold, a disk gets media images less often, and a recovery window then keeps more log.
+	alarm.enlargement = max(sizeFor(max(l.peakUse(), l.Used()), percentToEndAlarm(warningPercent))-l.Size, 1)
 	return alarm, true
+}
+
+// announcedTime returns when the disk is expected to be full, or the zero time. While today is far busier
+// than any earlier day, those days say nothing about its remaining hours. A critical alarm then assumes that
+// the present growth goes on.
+func (l LogDisk) announcedTime(severity finding.Severity) time.Time {
+	full := l.fullAt(l.busiestDay(), l.Measured.Add(maxForecast))
+	if severity < finding.Critical {
+		return full
+	}
+	if sooner := l.fullAt(evenDay(24*l.History.surgePerHour()), full); !sooner.IsZero() {
+		return sooner
+	}
+	return full
 }
 
 // IsForecast reports whether the kept log is part of the alarm.
@@ -163,10 +175,10 @@ func (l LogDisk) Severity(now time.Time) finding.Severity {
 	return finding.Info
 }
 
-// MayBeCritical reports whether the forecast would be critical if all growth of the disk were log. The
-// disk may have grown since the last plan, and only a new plan can tell log from other files.
+// MayBeCritical reports whether the forecast would be critical if all that the disk has grown since the
+// plan were log. Only a new plan measures the log again.
 func (l LogDisk) MayBeCritical(now time.Time) bool {
-	l.Kept.MaxBytesPerDay = math.MaxInt64
+	l.Kept.MaxBytesPerDay += l.History.growthSince(l.Kept.At)
 	return l.isCritical(now)
 }
 
@@ -223,6 +235,9 @@ func (l LogDisk) fullAt(growth dayProfile, limit time.Time) time.Time {
 // release waits a day for the next run.
 func (l LogDisk) peakUse() int64 {
 	perDay := max(l.busiestDay().total(), float64(l.Kept.MinBytesPerDay))
+	if !l.History.coversWorkingDay() { // the only working day so far may have been a quiet one
+		perDay *= 1.5
+	}
 	useBefore := func(after time.Duration, released int64) int64 {
 		wait := l.Kept.At.Add(after + day).Sub(l.Measured)
 		return l.Used() + int64(perDay*wait.Hours()/24) + l.Kept.ImageBytes - released

@@ -102,6 +102,19 @@ func TestAlarm(t *testing.T) {
 	}
 }
 
+// The agent makes rechecks for as long as MayBeCritical is true.
+func TestNewPlanEndsDoubtAboutGrowth(t *testing.T) {
+	l := newLogDisk(200, measure(1, 1, 10))
+	l.Kept.MaxBytesPerDay = 48 * mebibyte
+	if l.MayBeCritical(l.Measured) {
+		t.Error("a plan has just seen that the growth is not log, but it may still be critical")
+	}
+	l.Kept.At = l.Measured.Add(-day)
+	if !l.MayBeCritical(l.Measured) || l.Severity(l.Measured) == finding.Critical {
+		t.Error("the disk has grown since the plan: want a doubt, and no alarm")
+	}
+}
+
 // Findings with the same subject are one problem, of which a channel hears once.
 func TestThresholdAndForecastAreOneAlarm(t *testing.T) {
 	l := newLogDisk(400, measure(officeWeek...))

@@ -53,6 +53,34 @@ func (h History) coversDay() bool { return h.End.Sub(h.Start) >= minHistory }
 // coversWorkingDay reports whether the measurements are longer than a long weekend.
 func (h History) coversWorkingDay() bool { return h.End.Sub(h.Start) >= 4*day }
 
+// growthSince returns the growth from the hour of the given time on. An hour in which the usage fell counts as 0.
+func (h History) growthSince(at time.Time) int64 {
+	var total int64
+	hour := h.End.Truncate(time.Hour)
+	for _, bytes := range slices.Backward(h.Hours) {
+		if hour.Before(at.Truncate(time.Hour)) {
+			break
+		}
+		total += max(bytes, 0)
+		hour = hour.Add(-time.Hour)
+	}
+	return total
+}
+
+// surgePerHour returns the present growth in an hour if the last 24 hours have had more than twice the
+// growth of any day before them. Otherwise it returns 0.
+func (h History) surgePerHour() int64 {
+	if !h.coversWorkingDay() {
+		return 0
+	}
+	n := len(h.Hours)
+	earlier := History{End: h.End.Add(-day), Hours: h.Hours[:n-24]}
+	if float64(h.growthSince(earlier.End.Add(time.Hour))) <= 2*earlier.busiestDay().total() {
+		return 0
+	}
+	return max(h.Hours[n-2], h.Hours[n-1], 0) // the last hour has only begun
+}
+
 // busiestDay returns the 24 consecutive hours with the most growth. An hour in which the usage fell
 // counts as 0, because deleting old log does not make a day less busy.
 func (h History) busiestDay() dayProfile {

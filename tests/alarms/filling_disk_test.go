@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -127,7 +128,7 @@ func (c fillingDiskCase) test(s diskSite) {
 	for isWeekend(firstWorkingDay) {
 		firstWorkingDay = firstWorkingDay.Add(day)
 	}
-	var critical, announced time.Time // of the first critical alarm
+	var critical, announced time.Time // of the alarm that has turned critical
 	var hasWarned bool
 	for end := s.now().Add(keptDays * day); ; c.passHour(s) {
 		now := s.now()
@@ -149,9 +150,11 @@ func (c fillingDiskCase) test(s diskSite) {
 			return
 		}
 		if alarm.Severity < finding.Critical {
-			if !critical.IsZero() {
+			// Between two runs from cron, the status assumes a busy day. The next run may find that it was a Saturday.
+			if !critical.IsZero() && (c.HasAgent || s.timeIn(alarm).Sub(now) <= 36*time.Hour) {
 				s.Fatalf("at %s, the alarm is no longer critical: %s", now, alarm.Message)
 			}
+			critical = time.Time{}
 			if s.isFull() {
 				s.Fatalf("at %s, the disk is full without a critical alarm: %s", now, alarm.Message)
 			}
@@ -159,13 +162,7 @@ func (c fillingDiskCase) test(s diskSite) {
 		}
 		if critical.IsZero() {
 			s.Log(now, alarm.Message)
-			match := announcedTime.FindStringSubmatch(alarm.Message)
-			if match == nil {
-				s.Fatal("the critical alarm does not begin with a time")
-			}
-			var err error
-			announced, err = time.Parse(time.RFC3339, match[1])
-			s.check(err)
+			announced = s.timeIn(alarm)
 			critical = now
 		}
 		if s.isFull() {
@@ -173,6 +170,17 @@ func (c fillingDiskCase) test(s diskSite) {
 			return
 		}
 	}
+}
+
+// timeIn returns the time with which a forecast must begin.
+func (s diskSite) timeIn(alarm fleet.Finding) time.Time {
+	match := announcedTime.FindStringSubmatch(alarm.Message)
+	if match == nil {
+		s.Fatal("the alarm does not begin with a time:", alarm.Message)
+	}
+	announced, err := time.Parse(time.RFC3339, match[1])
+	s.check(err)
+	return announced
 }
 
 func isWeekend(t time.Time) bool { return t.Weekday() == time.Saturday || t.Weekday() == time.Sunday }
@@ -186,7 +194,7 @@ func (c fillingDiskCase) checkForecast(s diskSite, critical, announced time.Time
 		s.Errorf("the disk was full at %s, but the alarm said %s", full, announced)
 	}
 	// The forecast assumes that every day is like the busiest, so a weekend makes it too early.
-	hasWeekend := isWeekend(announced) || full.Weekday() == time.Monday
+	hasWeekend := isWeekend(announced) || isWeekend(full) || full.Weekday() == time.Monday
 	if -late > 24*time.Hour && !hasWeekend {
 		s.Errorf("the disk lasted until %s, but the alarm said %s", full, announced)
 	}
@@ -226,15 +234,18 @@ func (c fillingDiskCase) checkEnlargement(s diskSite, bytes int64) {
 	s.Logf("enlargement: the disk was then at most %d%% full", fullest)
 }
 
-// TestSuddenGrowth lets a disk grow within hours by far more than all the log that the night's run has seen.
-// If that is log, the alarm must be critical before the disk reaches its threshold. If it is another file,
-// which does not grow any further, there must be no critical alarm.
+// TestSuddenGrowth lets a disk grow within hours by far more than the log of any day before.
+// If that is log, the alarm must be critical before the disk reaches its threshold, and have the right time.
+// If it is another file, which does not grow any further, there must be no alarm.
 func TestSuddenGrowth(t *testing.T) {
 	testrun.Integration(t)
-	quietSite := func(t *testing.T, platform mq.Platform, free int64) diskSite {
+	quietSite := func(t *testing.T, platform mq.Platform, free int64, days int) diskSite {
 		c := fillingDiskCase{Platform: platform, Keeper: "window", HasAgent: true}
 		s := newDiskSite(t, platform, "", c.policy(), 0)
 		c.keepLog(s, free)
+		for range days - 1 {
+			s.do("sim advance 24h; ? run --apply")
+		}
 		s.do("sim advance 23h; sim advance --agent 5h")
 		if alarm, ok := s.diskAlarm(); ok {
 			t.Fatalf("the quiet site has an alarm: %s", alarm.Message)
@@ -243,7 +254,7 @@ func TestSuddenGrowth(t *testing.T) {
 	}
 	for _, platform := range []mq.Platform{mq.Multiplatforms, mq.IBMi} {
 		t.Run("log on "+string(platform), func(t *testing.T) {
-			s := quietSite(t, platform, int64(40*bytesPerWorkingDay[platform]))
+			s := quietSite(t, platform, int64(40*bytesPerWorkingDay[platform]), 7) // it fills before the office closes
 			s.do("sim workload QM1 office")
 			for range 4 * 24 {
 				s.do("sim advance --agent 15m")
@@ -253,6 +264,13 @@ func TestSuddenGrowth(t *testing.T) {
 				}
 				if alarm.Severity == finding.Critical {
 					t.Log(s.now(), alarm.Message)
+					announced := s.timeIn(alarm)
+					for !s.isFull() {
+						s.do("sim advance 30m")
+					}
+					if announced.Sub(s.now()).Abs() > 3*time.Hour {
+						t.Errorf("the disk was full at %s", s.now())
+					}
 					return
 				}
 			}
@@ -260,17 +278,18 @@ func TestSuddenGrowth(t *testing.T) {
 		})
 	}
 	t.Run("another file", func(t *testing.T) {
-		s := quietSite(t, mq.Multiplatforms, 50<<20)
+		// The file leaves room for many days of log, but not for as much again as ten days have written.
+		s := quietSite(t, mq.Multiplatforms, 34<<20, 10)
 		dirs, err := filepath.Glob(s.path("estate/systems/*/var/mqm/qmgrs/QM1"))
 		s.check(err)
-		s.check(os.WriteFile(filepath.Join(dirs[0], "dump"), make([]byte, 30<<20), 0o600))
-		for range 2 * 12 {
-			s.do("sim advance --agent 5m")
-			if alarm, _ := s.diskAlarm(); alarm.Severity == finding.Critical {
-				t.Fatal(alarm.Message)
+		s.check(os.WriteFile(filepath.Join(dirs[0], "dump"), make([]byte, 14<<20), 0o600))
+		for range 24 { // including the next night's run
+			s.do("sim advance 50m; sim advance --agent 10m")
+			if alarm, ok := s.diskAlarm(); ok {
+				t.Fatal(s.now(), alarm.Message)
 			}
 		}
-		if free := s.statusOfQM1().LogSpace.Free; free > 20<<20 {
+		if free := s.statusOfQM1().LogSpace.Free; free > 12<<20 {
 			t.Errorf("%d bytes are free, so the file is not on the disk of the log", free)
 		}
 	})

@@ -31,7 +31,8 @@ func (f *Fleet) Rechecks(ctx context.Context, name string) (map[string]time.Time
 		runs := cmp.Or(f.runsByTask[name][task.entry.Name], &taskRuns{})
 		// A verification reads all copies, and a damaged one does not repair itself.
 		isDamaged := task.Plugin == "" && slices.ContainsFunc(findings, func(f Finding) bool { return f.Code == finding.CopyDamaged })
-		if slices.ContainsFunc(findings, task.canEnd) && !isDamaged || watch.LogDisk(task.entry.Name).MayBeCritical(watch.At) {
+		canEndFinding := slices.ContainsFunc(findings, task.canEnd) && !isDamaged
+		if canEndFinding || watch.LogDisk(task.entry.Name).MayBeCritical(watch.At) {
 			rechecks[task.entry.Name] = runs.changed
 		}
 	}

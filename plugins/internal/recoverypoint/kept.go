@@ -123,24 +123,50 @@ func (p Planner) busiestSample(samples []sdk.LogSample) int64 {
 	return most
 }
 
-// maxLogPerDay returns the most log that one of the last days can have had: all that is on the disk, or
-// the largest sample of log that has since been removed. A segment with a copy may have been restored,
-// which is no growth.
+// maxLogPerDay returns the most log that one of the last seven days can have had. A day lies within two
+// samples in a row, so that is all log on the disk from the start of one sample to the end of the next,
+// including media images. For log that has since been removed, it is the largest sample.
 func (p Planner) maxLogPerDay(samples []sdk.LogSample) int64 {
+	if len(samples) == 0 {
+		return p.logBetween("", "")
+	}
+	startOf := func(sample int) string {
+		if sample < 1 {
+			return p.restartSegmentAt(samples[0].End.Add(-samples[0].Period))
+		}
+		return samples[sample-1].EndedIn
+	}
+	most := p.logBetween(startOf(len(samples)-1), "") // the last sample, and the log that no sample has yet
+	for i, sample := range samples {
+		most = max(most, int64(float64(sample.Bytes)/max(sample.Period, minLogSample).Hours()*24))
+		_, isListed := findSegment(p.inventory(), sample.EndedIn)
+		if isListed && p.inventory().Observed.Sub(sample.End) < 7*day {
+			most = max(most, p.logBetween(startOf(i-1), sample.EndedIn))
+		}
+	}
+	return most
+}
+
+// logBetween returns the size of the segments from first to last. A name that is not listed sets no limit. A
+// segment with a copy does not count, because it may have been restored, which is no growth.
+func (p Planner) logBetween(first, last string) int64 {
 	hasCopy := map[recovery.SegmentID]bool{}
 	for _, c := range p.inventory().Copies {
 		hasCopy[c.Segment] = true
 	}
-	var most int64
+	var total int64
 	for _, s := range p.inventory().Segments {
+		if s.ID.Name == first {
+			total = 0
+		}
 		if !hasCopy[s.ID] {
-			most += s.Bytes
+			total += s.Bytes
+		}
+		if s.ID.Name == last {
+			break
 		}
 	}
-	for _, sample := range samples {
-		most = max(most, int64(float64(sample.Bytes)/max(sample.Period, minLogSample).Hours()*24))
-	}
-	return most
+	return total
 }
 
 // laterImages returns the room that media images need when a hold or note has ended, beyond the

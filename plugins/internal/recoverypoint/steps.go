@@ -63,11 +63,11 @@ func (p Planner) Plan(ctx context.Context) (plan sdk.Plan, explainsLag bool) {
 	}
 	manager := p.Decision.Managers[0]
 	removals, _ := p.removals(manager)
-	window := p.forecastWindow(len(removals))
-	p.Disk.WindowGrowth = window.growth()
 	history := p.imageHistory(ctx)
 	samples, logPerDay := p.sampleLog(history.LogSamples)
 	history.LogSamples = samples
+	window := p.forecastWindow(len(removals), samples)
+	p.Disk.WindowGrowth = window.growth()
 	holds := p.forecastHolds(logPerDay)
 	p.Disk.HoldGrowth = holds.growth()
 	input := space.Input{Disk: p.Disk, Removals: removals}

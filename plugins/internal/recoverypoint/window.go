@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // windowForecast says how the log grows until a recovery window releases any of it.
@@ -17,7 +18,7 @@ type windowForecast struct {
 func (f windowForecast) growth() int64 { return int64(float64(f.bytesPerDay) * f.wait.Hours() / 24) }
 
 // forecastWindow returns the forecast for the log that stays after the given number of removals.
-func (p Planner) forecastWindow(removals int) windowForecast {
+func (p Planner) forecastWindow(removals int, samples []sdk.LogSample) windowForecast {
 	inventory := p.inventory()
 	var window time.Duration
 	for _, rule := range slices.Concat([]recovery.RetentionRule{p.Request.Retention}, p.Request.Storage.OtherRules) {
@@ -35,7 +36,7 @@ func (p Planner) forecastWindow(removals int) windowForecast {
 		}
 		if removals == 0 {
 			point, age := inventory.Backups.FirstAfter(s.To)
-			return windowForecast{length: window, wait: max(window-age, 0), bytesPerDay: p.growthPerDay(point.From, age)}
+			return windowForecast{length: window, wait: max(window-age, 0), bytesPerDay: p.growthPerDay(point.From, age, samples)}
 		}
 		removals--
 	}
@@ -45,15 +46,14 @@ func (p Planner) forecastWindow(removals int) windowForecast {
 // growthPerDay returns the last day's growth of the disk, as far as this log can have caused it.
 // If the log has grown faster on average since a position of the given age, as before a weekend,
 // that counts.
-func (p Planner) growthPerDay(from recovery.Position, age time.Duration) int64 {
-	var total, since int64
+func (p Planner) growthPerDay(from recovery.Position, age time.Duration, samples []sdk.LogSample) int64 {
+	var since int64
 	for _, s := range p.inventory().Segments {
-		total += s.Bytes
 		if s.From > from && hasRecords(s) {
 			since += s.Bytes
 		}
 	}
-	lastDay := min(p.Request.Storage.GrowthPerDay, total)
+	lastDay := min(p.Request.Storage.GrowthPerDay, p.maxLogPerDay(samples))
 	if age < 2*day {
 		return lastDay
 	}
