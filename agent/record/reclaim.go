@@ -21,6 +21,8 @@ type Reclaim struct {
 type Release struct {
 	GivesUp string   `json:"gives_up"` // what it protects
 	Args    []string `json:"args"`     // the arguments of the mqhk command that ends it
+	// NoteArgs are those of the command that adds a note for the log of a hold, so that this log can move to a store.
+	NoteArgs []string `json:"note_args,omitempty"`
 }
 
 // ReclaimStep is one way to free space. It builds on some of the earlier steps, and its edit and

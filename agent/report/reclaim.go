@@ -44,6 +44,12 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 	}
 	for i, release := range reclaim.Releases {
 		d.addSubheading(fmt.Sprintf("Option %d. %s", len(reclaim.Steps)+i+1, release.Args[0]))
+		if len(release.NoteArgs) > 0 {
+			d.addParagraph(plain("A hold keeps its log on the disk, but the log of a note can move to a store. If you still need the held log, " +
+				"first add this note, and end it when you would have lifted the hold."))
+			d.addCode(o.invocation.line(release.NoteArgs...))
+			release.GivesUp += ", unless you have added that note"
+		}
 		d.addParagraph(plain("Give up " + release.GivesUp + ", and then look at the options again."))
 		d.addCode(o.invocation.line(release.Args...))
 	}

@@ -1,6 +1,7 @@
 package alarms
 
 import (
+	"cmp"
 	"encoding/json"
 	"flag"
 	"fmt"
@@ -129,6 +130,8 @@ type fullDiskCase struct {
 	NeedPercent      int // of the log on the disk; 0 for the amount that the alarm asks for
 	// StoreFails makes the store an archive product that refuses all copies. Only an apply shows that.
 	StoreFails bool
+	// NeedsHeldLog is set if the operator adds the printed note before lifting the hold.
+	NeedsHeldLog bool
 }
 
 const caseWindow = 3 * day
@@ -157,6 +160,7 @@ func drawFullDiskCase(r *rand.Rand) fullDiskCase {
 		c.Settings = `unsaved = "save"`
 		c.Store = "named"
 	}
+	c.NeedsHeldLog = c.Hold >= 0 && r.IntN(2) == 0
 	return c
 }
 
@@ -193,6 +197,7 @@ type backup struct {
 	target, dir string
 	at          time.Time
 	hasNote     bool
+	isHeld      bool // by a hold, or by the note that has replaced it
 }
 
 func (s diskSite) backUp(target string, hasNote bool) backup {
@@ -217,6 +222,7 @@ var (
 	advisedNeed   = regexp.MustCompile("`mqhk plan --target QM1 --need (\\w+)`")
 	enoughOption  = regexp.MustCompile(`Option (\d+) frees enough space`)
 	liftCommand   = regexp.MustCompile(`(?m)^ +mqhk (hold lift \d+)`)
+	noteCommand   = regexp.MustCompile(`(?m)^ +mqhk (note data-backup .* --segment \S+)`)
 	reduceCommand = regexp.MustCompile("enter `(RESET QMGR [^`]+)` in runmqsc")
 	storeExample  = regexp.MustCompile(`store "vault" \{[^}]*\}`)
 	failedCopies  = regexp.MustCompile(`archive actions? failed`)
@@ -227,7 +233,7 @@ var (
 // disk must gain what the option promises. After another night, each backup that the option has not given
 // up must roll forward, and so must that of the bystander.
 func TestFullDisks(t *testing.T) {
-	for _, n := range diskSiteNumbers(t, 150, 2, 5, 23, 29, 106) {
+	for _, n := range diskSiteNumbers(t, 150, 2, 5, 10, 29, 124) {
 		t.Run(strconv.Itoa(n), func(t *testing.T) {
 			c := drawFullDiskCase(testrun.Rand(n))
 			t.Logf("%+v", c)
@@ -247,7 +253,9 @@ func (c fullDiskCase) playNights(s diskSite) (backups []backup) {
 	s.do("sim workload QM1 quiet")
 	for i := range c.Nights {
 		s.do("sim advance 18h")
-		backups = append(backups, s.backUp("QM1", i == c.Note))
+		b := s.backUp("QM1", i == c.Note)
+		b.isHeld = i == c.Hold && c.NeedsHeldLog
+		backups = append(backups, b)
 		if i == c.Hold {
 			s.do("hold QM1 --reason audit")
 		}
@@ -273,12 +281,13 @@ func (c fullDiskCase) test(s diskSite) {
 	}
 	bystander := s.state()
 
-	option, hasCopied := c.takeOption(s, need)
-	if !hasCopied { // the page says to look at the options again
-		option, hasCopied = c.takeOption(s, need)
-	}
-	if !hasCopied {
-		s.Fatal("the copies have failed, but the next option needs the same store")
+	option, wasRefused := c.takeOption(s, need)
+	if wasRefused { // the page says to look at the options again
+		next, wasRefusedToo := c.takeOption(s, need)
+		if wasRefusedToo {
+			s.Fatal("the copies have failed, but the next option needs the same store")
+		}
+		option = cmp.Or(next, option)
 	}
 	if option == "" {
 		return
@@ -291,18 +300,21 @@ func (c fullDiskCase) test(s diskSite) {
 	s.do("sim advance 6h; ? run --apply; sim workload QM1 stop; sim workload QM2 stop")
 	since := c.usableSince(s, strings.Join(strings.Fields(option), " "))
 	for _, b := range backups {
-		if b.hasNote || b.at.After(since) || b.target == "QM2" {
+		if b.hasNote || b.isHeld || b.at.After(since) || b.target == "QM2" {
 			s.rollForward(b)
 		}
 	}
 }
 
 // takeOption takes the first option that is said to suffice, and checks that the disk gains what it promises.
-// It returns the text of the option, or "" if none suffices. hasCopied is false if the store has refused the log.
-func (c fullDiskCase) takeOption(s diskSite, need string) (option string, hasCopied bool) {
+// It returns the text of the option, or "" if none suffices. wasRefused is set if the store has refused the log.
+func (c fullDiskCase) takeOption(s diskSite, need string) (option string, wasRefused bool) {
 	before := *s.statusOfQM1().LogSpace
 	plan := s.do("plan --target QM1 --fail-on never --need " + need)
 	if lift := liftCommand.FindStringSubmatch(plan); lift != nil && !enoughOption.MatchString(plan) {
+		if c.NeedsHeldLog {
+			s.do(strings.ReplaceAll(noteCommand.FindStringSubmatch(plan)[1], "'", `"`))
+		}
 		s.do(lift[1])
 		plan = s.do("plan --target QM1 --fail-on never --need " + need)
 	}
@@ -315,7 +327,7 @@ func (c fullDiskCase) takeOption(s diskSite, need string) (option string, hasCop
 	match := enoughOption.FindStringSubmatch(plan)
 	if match == nil {
 		s.Log("option taken: none suffices")
-		return "", true
+		return "", false
 	}
 	_, option, _ = strings.Cut(plan, "\nOption "+match[1]+". ")
 	option, _, _ = strings.Cut(option, "\n\n")
@@ -328,11 +340,11 @@ func (c fullDiskCase) takeOption(s diskSite, need string) (option string, hasCop
 		switch {
 		case command[1] != "mqhk":
 			s.enter(c.Platform, command[1]+" "+command[2])
-		case c.StoreFails: // so does the backup of the configuration
+		case c.StoreFails: // the backup of the configuration then fails, even if the option copies no log
 			report := s.do("? " + command[2])
 			s.Log(report)
 			if failedCopies.MatchString(report) && strings.Contains(option, "Log in a store") {
-				return option, false
+				return option, true
 			}
 		default:
 			s.Log(s.do(command[2] + " --fail-on never"))
@@ -349,7 +361,7 @@ func (c fullDiskCase) takeOption(s diskSite, need string) (option string, hasCop
 	if gain := s.statusOfQM1().LogSpace.Free - before.Free; gain < s.parseSize(row[1])-tolerance {
 		s.Errorf("the disk has gained %d KiB, but the option promised %s", gain>>10, row[1])
 	}
-	return option, true
+	return option, false
 }
 
 // usableSince returns the time after which the backups must be usable now. An option gives up only

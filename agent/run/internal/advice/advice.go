@@ -155,10 +155,34 @@ func (r Request) releases(ctx context.Context) []record.Release {
 		}
 	}
 	for _, h := range holds {
-		releases = append(releases, record.Release{
+		release := record.Release{
 			GivesUp: fmt.Sprintf("the log that hold %d keeps (%s)", h.ID, h.Reason),
 			Args:    []string{"hold", "lift", strconv.FormatInt(h.ID, 10)},
-		})
+		}
+		if oldest, ok := r.oldestHeld(h); ok {
+			release.NoteArgs = []string{"note", "data-backup", target.Name, fmt.Sprintf("log of hold %d", h.ID), "--segment", oldest.String()}
+		}
+		releases = append(releases, release)
 	}
 	return releases
+}
+
+// oldestHeld returns the segment from which a note would keep the same log as a hold. It returns false if
+// a note cannot replace the hold.
+func (r Request) oldestHeld(h ledger.Hold) (recovery.SegmentID, bool) {
+	inventory := r.Snapshot.Inventories[0]
+	if h.UntilStart || inventory.Remover == recovery.ByManager {
+		return recovery.SegmentID{}, false
+	}
+	for _, required := range inventory.Required {
+		if required.HoldID != strconv.FormatInt(h.ID, 10) {
+			continue
+		}
+		for _, s := range inventory.Segments {
+			if s.To >= required.From && s.State != recovery.Absent {
+				return s.ID, true
+			}
+		}
+	}
+	return recovery.SegmentID{}, false
 }

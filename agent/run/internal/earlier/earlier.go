@@ -146,7 +146,7 @@ type taskSummary struct {
 	lasting     []finding.Subject // of the findings with the trait [finding.WarnsIfLasting]
 	backlog     map[string]int    // the segments that a limit has left for later applies, by queue manager
 	wasHindered bool              // by a failure, a block or a hold
-	copyFailure string            // the evidence of the first archive action that has failed
+	copyFailure string            // why an archive action has failed, unless a later one has succeeded
 
 	isApply      bool
 	hasPlan      bool
@@ -165,9 +165,12 @@ func summarizeTask(t record.Target) taskSummary {
 		}
 	}
 	for _, a := range t.Actions {
-		if a.Kind == sdk.KindArchive && a.Outcome == sdk.Failed {
+		switch {
+		case a.Kind != sdk.KindArchive:
+		case a.Outcome == sdk.Done:
+			summary.copyFailure = ""
+		case a.Outcome == sdk.Failed && summary.copyFailure == "":
 			summary.copyFailure = a.Evidence
-			break
 		}
 	}
 	if !slices.ContainsFunc(t.Findings, isAboutBacklog) {
