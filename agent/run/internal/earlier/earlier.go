@@ -129,8 +129,11 @@ func (r *Runs) CopyFailure(ctx context.Context, task record.Target) string {
 	if r.Ledger == nil {
 		return ""
 	}
-	for last := range r.latest(ctx, task, searchedApplies) { // the plan reports a ledger that cannot be read
-		return last.copyFailure
+	for last, err := range r.latest(ctx, task, searchedApplies) {
+		if err == nil {
+			return last.copyFailure
+		}
+		r.Log.Warn("cannot read whether the last apply has made its copies", "target", task.Name, "err", err)
 	}
 	return ""
 }
