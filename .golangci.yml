@@ -87,6 +87,10 @@ linters:
             - {pkg: github.com/mqhk/mqhk/agent/connect, desc: the account is pure}
             - {pkg: github.com/mqhk/mqhk/agent/ledger, desc: the account is pure}
             - {pkg: github.com/mqhk/mqhk/agent/run/operation, desc: the account is pure}
+        views:
+          files: ["${config-path}/agent/{history,metrics,monitor,notify,report,web}/**", "!$test"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/run, desc: a view reads only the record}
         runbook:
           files: ["${config-path}/core/runbook/**", "!$test"]
           list-mode: strict

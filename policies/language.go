@@ -133,7 +133,9 @@ var language = []BlockType{{
 				"If a blackout or a planned stop delays the apply, this time counts from the end of the blackout or stop."},
 		{Name: "jitter", Kind: schema.Duration, Default: time.Duration(0), Max: int64(day),
 			Doc: "The agent delays each run by up to this time, to spread the load. All agents calculate the same delay."},
-		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day), Doc: "Maximum duration of a run on one target, including its retries."},
+		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day),
+			Doc: "How long a run may work on one target, including its retries. It then starts no further action, and fails if work is left. " +
+				"A command that has been sent is not ended, even if it hangs: the run waits for the command's own limit, which is an hour for media images."},
 		{Name: "retries", Kind: schema.Int, Default: int64(defaultRetries), Max: 20,
 			Doc: "How often a run is retried if its target cannot be reached or its plugin does not start. " +
 				"The first retry is after 30 seconds, and the delay doubles up to 15 minutes. No retry starts after the next scheduled time. 0 disables retries."},

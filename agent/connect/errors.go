@@ -25,6 +25,9 @@ var (
 	// ErrStillRunning means that a transport stopped waiting for a command without knowing
 	// that it has ended.
 	ErrStillRunning = errors.New("the command may still be running on the host")
+	// ErrKilled means that a signal has ended a command on this machine, and that no process of the
+	// command is left. A connection through SSH or a prefix cannot know that.
+	ErrKilled = errors.New("the command was killed")
 	// ErrAuthentication means that the server rejected the credentials, or that its host key
 	// or certificate was rejected. A run that fails for this reason is not retried.
 	ErrAuthentication = errors.New("authentication failed")
@@ -35,6 +38,9 @@ func NotSent(err error) error { return markedError{err, ErrNotSent} }
 
 // Unreachable returns an error with the text of err that also wraps [ErrUnreachable].
 func Unreachable(err error) error { return markedError{err, ErrUnreachable} }
+
+// Killed returns an error with the text of err that also wraps [ErrKilled].
+func Killed(err error) error { return markedError{err, ErrKilled} }
 
 type markedError struct {
 	error

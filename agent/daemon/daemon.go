@@ -12,7 +12,6 @@ package daemon
 import (
 	"context"
 	"crypto/rand"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
@@ -220,7 +219,7 @@ func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (reco
 		}
 	}()
 	rec, err := d.runTask(ctx, scheduled)
-	if err != nil && !isAbandoned(rec) && (rec.Run.Finished == "" || errors.Is(ctx.Err(), context.DeadlineExceeded)) {
+	if err != nil && rec.Run.Finished == "" {
 		d.recordFailure(ctx, scheduled, started, err)
 	}
 	if err := d.noteMakeUp(ctx, scheduled, rec, err); err != nil {

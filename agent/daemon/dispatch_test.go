@@ -40,7 +40,7 @@ func (l *timeline) add(event string) {
 	l.lines = append(l.lines, time.Now().UTC().Format(time.TimeOnly)+" "+event)
 }
 
-func withOutcome(outcome string, targets ...record.Target) record.Record {
+func withOutcome(outcome record.Outcome, targets ...record.Target) record.Record {
 	return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 }
 
@@ -62,7 +62,7 @@ func TestHungTargetDelaysNoOther(t *testing.T) {
 			t.Error(err)
 		}
 		checkLines(t, healthy.runs, "01T01:00:00 2000-01-01T01:00", "01T01:05:00 2000-01-01T01:05", "01T01:10:00 2000-01-01T01:10", "01T01:15:00 2000-01-01T01:15")
-		checkLines(t, ledgerRows(t, db, "QM0"), "2000-01-01T01:00 done planned")
+		checkLines(t, ledgerRows(t, db, "QM0"), "2000-01-01T01:00 done interrupted")
 	})
 }
 
@@ -82,7 +82,7 @@ func TestParallelRunsAreBounded(t *testing.T) {
 			}
 			starts.add("start")
 			time.Sleep(time.Second)
-			return withOutcome(run.Planned), nil
+			return withOutcome(record.Planned), nil
 		}}); err != nil {
 			t.Error(err)
 		}
@@ -101,8 +101,8 @@ func TestParallelRunsAreBounded(t *testing.T) {
 // was told that it would be retried.
 func TestRetries(t *testing.T) {
 	const daily = `cron = "0 1 * * *"` + "\n"
-	unreachable := result{rec: withOutcome(run.Failed, record.Target{Error: "no route", Failure: run.FailedConnection})}
-	afterAction := result{rec: withOutcome(run.Failed, record.Target{Error: "no route", Failure: run.FailedConnection, Actions: []record.Action{{Outcome: "unknown"}}})}
+	unreachable := result{rec: withOutcome(record.Failed, record.Target{Error: "no route", Failure: record.FailedConnection})}
+	afterAction := result{rec: withOutcome(record.Failed, record.Target{Error: "no route", Failure: record.FailedConnection, Actions: []record.Action{{Outcome: "unknown"}}})}
 	noPlugin := result{err: &run.PluginError{Plugin: "journal", Err: errors.New("no such file")}}
 	twoAttempts := []string{"01:00:00 attempt", "01:00:30 last", "01:00:30 failed"}
 	for name, test := range map[string]struct {
@@ -130,7 +130,7 @@ func TestRetries(t *testing.T) {
 				if attempts.Add(1) <= int64(test.failures) {
 					return test.failure.rec, test.failure.err
 				}
-				return withOutcome(run.Planned), nil
+				return withOutcome(record.Planned), nil
 			}
 			synctest.Test(t, func(t *testing.T) {
 				if err := serve(t, 3*time.Hour, a); err != nil {
@@ -205,7 +205,7 @@ func TestCleanUpDelaysNoBackup(t *testing.T) {
 			if s.Task.Name != "backup" {
 				time.Sleep(90 * time.Minute)
 			}
-			return withOutcome(run.Done), nil
+			return withOutcome(record.Done), nil
 		}}); err != nil {
 			t.Error(err)
 		}
@@ -236,7 +236,7 @@ func TestCustomTaskDelaysNoCleanUp(t *testing.T) {
 				starts.add("clean-up")
 				time.Sleep(time.Second)
 			}
-			return withOutcome(run.Done), nil
+			return withOutcome(record.Done), nil
 		}}); err != nil {
 			t.Error(err)
 		}

@@ -19,7 +19,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
@@ -101,12 +101,12 @@ type fakeRunner struct {
 
 func (r *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {
 	rec := record.Record{Schema: record.Schema}
-	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = r.name+scheduled.Key, scheduled.Key, run.Skipped
+	rec.Run.ID, rec.Run.Key, rec.Run.Outcome = r.name+scheduled.Key, scheduled.Key, record.NotRun
 	var leases []*ledger.Lease
 	for _, target := range []mq.Target{scheduled.Target} {
 		name := scheduled.Task.Name
 		if scheduled.Trigger != "" {
-			name = run.TriggeredName(name)
+			name = ledger.TriggeredName(name)
 		}
 		lease, err := r.db.Claim(context.WithoutCancel(ctx), ledger.ScheduledRun{
 			Target: target.Name, Task: name, Policy: scheduled.Task.Policy.Name, Key: scheduled.Key, Holder: cmp.Or(r.name, "test"), TTL: max(LeaseTTL, 2*r.duration),
@@ -127,9 +127,13 @@ func (r *fakeRunner) run(ctx context.Context, scheduled ScheduledRun) (record.Re
 	if len(leases) == 0 {
 		return rec, nil
 	}
-	rec.Run.Outcome = run.Planned
+	rec.Run.Outcome = record.Planned
 	r.recordStart(scheduled)
 	err := r.work(ctx)
+	if err != nil {
+		rec.Targets[0].End(record.Ending{CutShortBy: operation.CutShortBy(ctx), Error: err.Error()})
+		rec.Conclude()
+	}
 	for _, lease := range leases {
 		if r.keepsLeases {
 			break
@@ -220,8 +224,9 @@ type testAgent struct {
 // serve runs a scheduler for the given duration.
 func serve(t *testing.T, duration time.Duration, a *testAgent) error {
 	t.Helper()
-	ctx, cancel := context.WithTimeoutCause(t.Context(), duration, errors.New("terminated"))
-	defer cancel()
+	ctx, cancel := context.WithCancelCause(t.Context())
+	defer cancel(nil)
+	defer time.AfterFunc(duration, func() { cancel(errors.New("terminated")) }).Stop()
 	outcomes := slog.NewTextHandler(new(logBuffer), &slog.HandlerOptions{ReplaceAttr: func(_ []string, attr slog.Attr) slog.Attr {
 		if attr.Key == "outcome" && a.OnOutcome != nil {
 			a.OnOutcome(attr.Value.String())

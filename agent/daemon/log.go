@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -33,37 +34,44 @@ func (r *result) failure() string {
 	return ""
 }
 
+// outcome returns that of the record, if the run has got far enough to have one.
+func (r *result) outcome(ctx context.Context) record.Outcome {
+	switch recorded := r.rec.Run.Outcome; {
+	case recorded != "" && recorded != record.Unfinished:
+		return recorded
+	case r.err == nil, errors.Is(r.err, ErrUnscheduled), errors.Is(r.err, errBlackout):
+		return record.NotRun
+	case ctx.Err() != nil, errors.Is(r.err, run.ErrNotRecorded):
+		return record.Interrupted
+	}
+	return record.Failed
+}
+
+// describe returns the level and the message with which the result is logged.
+func (r *result) describe(ctx context.Context) (slog.Level, string) {
+	switch outcome := r.outcome(ctx); {
+	case errors.Is(r.err, ErrUnscheduled):
+		return slog.LevelInfo, "run cancelled by a configuration change"
+	case errors.Is(r.err, errBlackout):
+		return slog.LevelInfo, "run skipped: blackout"
+	case outcome == record.NotRun:
+		return slog.LevelInfo, "run skipped: another run has taken it"
+	case outcome == record.Interrupted && ctx.Err() != nil:
+		return slog.LevelWarn, "run stopped"
+	case outcome == record.Interrupted:
+		return slog.LevelWarn, "run abandoned; it will be repeated"
+	case outcome == record.Failed:
+		return slog.LevelError, "run failed"
+	case outcome == record.Partial:
+		return slog.LevelWarn, "run partially completed"
+	}
+	return slog.LevelInfo, "run completed"
+}
+
 // logResult logs the result of a run, followed by its critical findings.
 func (s *Scheduler) logResult(ctx context.Context, r ScheduledRun, res *result) {
-	level := slog.LevelInfo
-	message := "run completed"
-	outcome := res.rec.Run.Outcome
-	switch {
-	case errors.Is(res.err, ErrUnscheduled):
-		message = "run cancelled by a configuration change"
-		outcome = run.Skipped
-	case errors.Is(res.err, errBlackout):
-		message = "run skipped: blackout"
-		outcome = run.Skipped
-	case res.err != nil && ctx.Err() != nil:
-		level = slog.LevelWarn
-		message = "run stopped"
-		outcome = run.Interrupted
-	case isAbandoned(res.rec) || errors.Is(res.err, run.ErrNotRecorded):
-		level = slog.LevelWarn
-		message = "run abandoned; it will be repeated"
-		outcome = run.Interrupted
-	case res.err != nil || outcome == run.Failed:
-		level = slog.LevelError
-		message = "run failed"
-		outcome = run.Failed
-	case outcome == run.Skipped:
-		message = "run skipped: another run has taken it"
-	case outcome == run.Partial:
-		level = slog.LevelWarn
-		message = "run partially completed"
-	}
-	attrs := []any{"mode", r.Task.Settings.Mode, "dur", res.elapsed.Round(time.Millisecond), "outcome", outcome}
+	level, message := res.describe(ctx)
+	attrs := []any{"mode", r.Task.Settings.Mode, "dur", res.elapsed.Round(time.Millisecond), "outcome", res.outcome(ctx)}
 	if t := res.rec.Targets; len(t) > 0 && !res.rec.IsDryRun(t[0]) && (t[0].ReadBack != nil || t[0].Totals.Delete > 0) {
 		attrs = append(attrs, "deleted", t[0].Totals.Delete, "bytes_freed", t[0].Totals.BytesFreed)
 	}

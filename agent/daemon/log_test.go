@@ -15,7 +15,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
@@ -66,7 +65,7 @@ policy "late" {
 		a := &testAgent{Tasks: tasks, Ledger: fakeLedger{"ORDERS": {}, "STOCK": {}}, Log: logs.logger(), Run: func(_ context.Context, scheduled ScheduledRun) (record.Record, error) {
 			res := results[scheduled.Key]
 			if scheduled.Target.Name == "STOCK" { // ends after ORDERS, so that the log has a fixed order
-				res = result{rec: record.Record{Run: record.Run{Outcome: run.Planned}}}
+				res = result{rec: record.Record{Run: record.Run{Outcome: record.Planned}}}
 				time.Sleep(time.Millisecond)
 			}
 			time.Sleep(1500 * time.Millisecond)
@@ -89,7 +88,7 @@ policy "late" {
 // which is its scheduled time. For a schedule with fixed hours, such as "37 2 * * *",
 // that is local time without an offset.
 func cannedResults() map[string]result {
-	newRecord := func(outcome string, targets ...record.Target) record.Record {
+	newRecord := func(outcome record.Outcome, targets ...record.Target) record.Record {
 		return record.Record{Run: record.Run{Outcome: outcome}, Targets: targets}
 	}
 	withFindings := record.Target{Name: "ORDERS", Findings: []finding.Finding{
@@ -104,21 +103,21 @@ func cannedResults() map[string]result {
 		ReadBack: &record.ReadBack{},
 		Totals:   record.Totals{Delete: 2, BytesFreed: 2 << 20},
 	}
-	locked := newRecord(run.Skipped)
+	locked := newRecord(record.NotRun)
 	locked.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "held by other@host", AlreadyRun: false}}
-	alreadyRun := newRecord(run.Skipped)
+	alreadyRun := newRecord(record.NotRun)
 	alreadyRun.Run.Skipped = []record.Skipped{{Target: "ORDERS", Task: "site/watch", Reason: "this firing was run already", AlreadyRun: true}}
 	return map[string]result{
-		"2000-01-01T00:15:00Z": {rec: newRecord(run.Planned)},
-		"2000-01-01T00:30:00Z": {rec: newRecord(run.Partial, withFindings)},
-		"2000-01-01T00:45:00Z": {rec: newRecord(run.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
+		"2000-01-01T00:15:00Z": {rec: newRecord(record.Planned)},
+		"2000-01-01T00:30:00Z": {rec: newRecord(record.Partial, withFindings)},
+		"2000-01-01T00:45:00Z": {rec: newRecord(record.Failed, record.Target{Name: "ORDERS", Error: "plugin journal: ended with status 1"})},
 		"2000-01-01T01:00:00Z": {err: errors.New("starting plugin journal: no such file")},
 		"2000-01-01T01:15:00Z": {rec: locked},
 		"2000-01-01T01:30:00Z": {rec: alreadyRun},
-		// The run succeeded but could not be recorded, so it counts as failed.
-		"2000-01-01T01:45:00Z": {rec: newRecord(run.Done, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
+		// The run could not be recorded.
+		"2000-01-01T01:45:00Z": {rec: newRecord(record.Failed, record.Target{Name: "ORDERS"}), err: errors.New("recording the run: the disk is full")},
 		// A partial apply logs its counts and warnings.
-		"2000-01-01T02:37": {rec: newRecord(run.Partial, partial)},
+		"2000-01-01T02:37": {rec: newRecord(record.Partial, partial)},
 	}
 }
 

@@ -61,11 +61,10 @@ func isHeld(t record.Target) bool {
 // needsMakeUp reports whether an apply has left work that should not wait for the next scheduled one.
 func needsMakeUp(apply record.Target) bool {
 	mayStillRun := func(a record.Action) bool { return a.Kind == sdk.KindCommand && a.Outcome == sdk.Unknown }
-	if needsReview(apply) || slices.ContainsFunc(apply.Actions, mayStillRun) || finding.Has(apply.Findings, finding.Standby) {
+	switch {
+	case apply.CutShortBy == record.ByTimeout, !apply.MayBeRepeated(), needsReview(apply):
 		return false
-	}
-	// A script would propose the same commands again, and so repeat a nightly CLEAR into the day.
-	if apply.Script != "" && slices.ContainsFunc(apply.Actions, func(a record.Action) bool { return a.Outcome == sdk.Done }) {
+	case slices.ContainsFunc(apply.Actions, mayStillRun), finding.Has(apply.Findings, finding.Standby):
 		return false
 	}
 	return obstaclesOf(apply, false) != obstacles{}
@@ -83,8 +82,7 @@ func (d *Daemon) noteMakeUp(ctx context.Context, r ScheduledRun, rec record.Reco
 	if r.Trigger != "" || rec.DryRun || isVerification || isRepeated || len(rec.Targets) == 0 {
 		return nil
 	}
-	usedTimeout := errors.Is(ctx.Err(), context.DeadlineExceeded) && run.Attempted(rec)
-	if usedTimeout { // it would do so again, also in a make-up run for an earlier apply
+	if rec.Targets[0].CutShortBy == record.ByTimeout { // it would time out again, also in a make-up run for an earlier apply
 		return d.updateFollowUp(ctx, r, func(state *record.FollowUp) { state.MakeUp = record.MakeUp{} })
 	}
 	if r.Task.Settings.CatchUpWithin == 0 || !needsMakeUp(rec.Targets[0]) {
@@ -195,8 +193,7 @@ func (d *Daemon) endMakeUp(ctx context.Context, r ScheduledRun, m record.MakeUp,
 	}
 	next := m
 	for _, t := range res.rec.Targets {
-		mayStillRun := res.err != nil && run.Attempted(res.rec) // a command, because the run was cut short
-		if mayStillRun || res.err == nil && !needsMakeUp(t) {
+		if res.rec.Run.Finished != "" && !needsMakeUp(t) {
 			next = record.MakeUp{}
 		} else if repeatsSlowly(t, res.rec.DryRun) {
 			next.From = r.At.Add(slowMakeUpDelay - firstRecheckDelay)

@@ -8,7 +8,6 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
@@ -258,7 +257,7 @@ func (d *Daemon) lastResult(ctx context.Context, r ScheduledRun, matches func(re
 			break
 		}
 		for _, t := range rec.Only(r.Target.Name).Targets {
-			if schedule.Name(t.Policy, t.Task) == r.Task.Name && rec.Run.Outcome != ledger.Unfinished && matches(rec, t) {
+			if schedule.Name(t.Policy, t.Task) == r.Task.Name && rec.Run.Outcome != record.Unfinished && matches(rec, t) {
 				return t, true
 			}
 		}

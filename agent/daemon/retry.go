@@ -17,7 +17,7 @@ import (
 //
 //   - It failed before any action, because of its target or plugin. The schedule's
 //     "retries" and timeout and the next scheduled time limit these retries.
-//   - It is blocked: another process holds the lease, the ledger is unavailable, or a blackout
+//   - It is blocked: another process holds the lease, the ledger is unavailable or full, or a blackout
 //     window has begun since it was due. The run then waits without a limit until the ledger
 //     shows it as done, so that it is not lost if that process dies.
 const (
@@ -89,11 +89,13 @@ func (r *result) blockedBy() string {
 // attempt reconciles the open intents and plans again. A run that used up its timeout or its
 // retries is not repeated.
 func (s *Scheduler) isUnfinished(ctx context.Context, r ScheduledRun, res *result) bool {
-	if isAbandoned(res.rec) {
-		return true
+	for _, t := range res.rec.Targets {
+		if t.CutShortBy != "" || !t.MayBeRepeated() {
+			return t.Abandoned
+		}
 	}
 	failedOtherwise := res.err != nil && !errors.Is(res.err, run.ErrNotRecorded)
-	if failedOtherwise || res.rec.Run.Outcome == run.Skipped || run.Retryable(res.rec, res.err) {
+	if failedOtherwise || res.rec.Run.Outcome == record.NotRun || run.Retryable(res.rec, res.err) {
 		return false
 	}
 	return s.scheduledRunState(ctx, r) == ledger.StateRunning
@@ -103,7 +105,7 @@ func (s *Scheduler) isUnfinished(ctx context.Context, r ScheduledRun, res *resul
 func (s *Scheduler) scheduledRunState(ctx context.Context, r ScheduledRun) string {
 	claim := ledger.ScheduledRun{Target: r.Target.Name, Task: r.Task.Name, Key: r.Key}
 	if r.Trigger != "" {
-		claim.Task = run.TriggeredName(claim.Task)
+		claim.Task = ledger.TriggeredName(claim.Task)
 	}
 	state, err := s.Ledger.ScheduledRunState(ctx, claim)
 	if err != nil {

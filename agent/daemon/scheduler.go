@@ -23,9 +23,9 @@ import (
 	"github.com/mqhk/mqhk/internal/repeat"
 )
 
-// DefaultStopTimeout is how long a stopping agent waits for runs to end. It is below
-// systemd's default TimeoutStopSec of 90 s, after which the process is killed.
-const DefaultStopTimeout = time.Minute
+// DefaultStopTimeout is how long a stopping agent waits for runs to end: their grace period, and the time
+// to record them. It is below systemd's default TimeoutStopSec of 90 s, after which the process is killed.
+const DefaultStopTimeout = operation.GracePeriod + 10*time.Second
 
 // LeaseTTL is how long a claim, which the ledger stores as a lease on the target, lasts
 // unless it is renewed.
@@ -40,7 +40,7 @@ const (
 )
 
 // ErrStopTimeout means that runs did not end within DefaultStopTimeout.
-var ErrStopTimeout = errors.New("runs are still in progress a minute after the stop request; the next run reconciles their unfinished actions")
+var ErrStopTimeout = errors.New("runs are still in progress more than a minute after the stop request; the next run reconciles their unfinished actions")
 
 // RunKind tells the rechecks and make-up runs from the others, for which it is empty.
 type RunKind string
@@ -172,6 +172,8 @@ func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target
 		tasks[i].Last = last
 	}
 	s.logSchedules(ctx, "agent started", tasks)
+	ctx, endGrace := operation.WithGrace(ctx)
+	defer endGrace()
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -181,11 +183,16 @@ func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target
 	s.Log.Info("agent stopping", "reason", context.Cause(ctx))
 	select {
 	case <-done:
-		s.Log.Info("agent stopped")
-		return nil
-	case <-s.Clock.After(DefaultStopTimeout):
-		return ErrStopTimeout
+	case <-s.Clock.After(operation.GracePeriod):
+		endGrace()
+		select {
+		case <-done:
+		case <-s.Clock.After(DefaultStopTimeout - operation.GracePeriod):
+			return ErrStopTimeout
+		}
 	}
+	s.Log.Info("agent stopped")
+	return nil
 }
 
 // replace replaces the tasks and the watched targets. A new task has no missed runs. Calls must not overlap.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -234,7 +235,7 @@ timezone = "UTC"`)
 		"stop arrives between actions":  {duration: time.Hour, endTime: "01:10:01", wantErr: "<nil>"},
 		"stop arrives during an action": {duration: 10*time.Minute + 20*time.Second, ignoresCancel: true, endTime: "01:10:20", wantErr: "<nil>"},
 		"action never ends": {
-			duration: 2 * time.Hour, ignoresCancel: true, endTime: "01:11:00",
+			duration: 2 * time.Hour, ignoresCancel: true, endTime: "01:11:10",
 			wantErr: ErrStopTimeout.Error(),
 		},
 		"action ends just before the stop timeout": {duration: 10*time.Minute + 59*time.Second, ignoresCancel: true, endTime: "01:10:59", wantErr: "<nil>"},
@@ -257,6 +258,23 @@ timezone = "UTC"`)
 			})
 		})
 	}
+}
+
+// A run that waits for its action only during the grace period lets the agent stop in good order.
+func TestStopEndsGracePeriod(t *testing.T) {
+	tasks := nightlyTasks(t, `cron = "0 1 * * *"
+timezone = "UTC"`)
+	withLedger(t, &fakeRunner{}, func(t *testing.T, db *ledger.Ledger) {
+		run := func(ctx context.Context, _ ScheduledRun) (record.Record, error) {
+			<-operation.Finishing(ctx).Done()
+			return withOutcome(record.Interrupted), ctx.Err()
+		}
+		var logs logBuffer
+		err := serve(t, 70*time.Minute, &testAgent{Tasks: tasks, Ledger: db, Run: run, Log: logs.logger()})
+		if got := time.Now().UTC().Format(time.TimeOnly); got != "01:11:00" || err != nil {
+			t.Errorf("Serve returned at %s with error %v, want 01:11:00 and no error", got, err)
+		}
+	})
 }
 
 // A run that panics is logged as an error, and the next run still happens.

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
@@ -101,16 +102,17 @@ func (d *Daemon) beatUntil(ctx context.Context, stopped <-chan struct{}) {
 // Version returns the version of mqhk.
 func (d *Daemon) Version() string { return d.service.Version }
 
-// recordFailure records a failure that the run's own record does not show: a timeout, or an
-// error before the run began, such as a plugin that rejected its settings.
+// recordFailure records the failure of a run that has no record of its own, as when a plugin has
+// rejected its settings.
 func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, started time.Time, cause error) {
 	if scheduled.Kind == Recheck { // the problem that it was to check remains
 		return
 	}
-	if errors.Is(ctx.Err(), context.Canceled) || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, errBlackout) || errors.Is(cause, run.ErrNotRecorded) {
+	cutShortBy := operation.CutShortBy(ctx)
+	if cutShortBy == record.BySignal || errors.Is(cause, ErrUnscheduled) || errors.Is(cause, errBlackout) || errors.Is(cause, run.ErrNotRecorded) {
 		return
 	}
-	isTimeout := errors.Is(cause, context.DeadlineExceeded) && ctx.Err() != nil
+	isTimeout := cutShortBy == record.ByTimeout
 	if isTimeout {
 		cause = context.Cause(ctx)
 	}
@@ -121,17 +123,16 @@ func (d *Daemon) recordFailure(ctx context.Context, scheduled ScheduledRun, star
 	rec.DryRun = task.Mode() != connect.Apply
 	rec.Run.Key = scheduled.Key
 	rec.Run.Trigger = scheduled.Trigger
-	rec.Run.Outcome = run.Failed
 	rec.Run.Finished = time.Now().Format(time.RFC3339)
 	result := &rec.Targets[0]
 	result.Policy = task.Policy.Name
 	result.Task = strings.TrimPrefix(task.Name, task.Policy.Name+"/")
-	result.Error = cause.Error()
-	result.Failure = run.FailedOther
+	result.End(record.Ending{CutShortBy: cutShortBy, Error: cause.Error(), Failure: record.FailedOther})
 	if task.isCustom() {
 		result.NoLog = true
 		result.ReportsRecovery = task.Policy.Tasks[0].ReportsRecovery()
 	}
+	rec.Conclude()
 
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()

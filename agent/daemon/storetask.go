@@ -7,7 +7,6 @@ import (
 	"maps"
 	"slices"
 	"strconv"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/stall"
@@ -15,7 +14,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -55,11 +53,11 @@ func (r *storeRun) perform(ctx context.Context, options run.Options) error {
 // recheckStoreTask is like [run.Recheck].
 func recheckStoreTask(ctx context.Context, s *service.Session, task Task, options run.Options, isNews func(record.Record) bool) (record.Record, error) {
 	r := newStoreRun(s, task, options)
-	r.finish(ctx, r.perform(ctx, options))
+	run.EndStoreRun(ctx, r.env, r.target, &r.rec, r.perform(ctx, options))
 	if ctx.Err() != nil || !isNews(r.rec) {
 		return r.rec, ctx.Err()
 	}
-	err := r.record(ctx)
+	err := run.RecordStoreRun(ctx, r.env, &r.rec, nil)
 	return r.rec, err
 }
 
@@ -69,15 +67,14 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 	r := newStoreRun(s, task, options)
 	claim := ledger.ScheduledRun{Target: r.target.Name, Task: task.Name, Policy: task.Policy.Name, Key: options.Key}
 	if options.Trigger != "" {
-		claim.Task = run.TriggeredName(claim.Task)
+		claim.Task = ledger.TriggeredName(claim.Task)
 	}
 	lease, err := r.env.AcquireLease(ctx, claim)
 	if err != nil {
 		return r.notClaimed(err)
 	}
 	r.lease = lease
-	outcome := run.Interrupted // allows the run to be claimed again
-	defer func() { r.env.ReleaseLease(ctx, lease, outcome) }()
+	defer r.env.AbandonLease(ctx, lease) // unless the run has got far enough to release it
 	leaseCtx, stop := lease.Context(ctx)
 	defer stop()
 	leaseCtx, calls := stall.Track(leaseCtx)
@@ -87,21 +84,18 @@ func runStoreTask(ctx context.Context, s *service.Session, task Task, options ru
 		return r.notClaimed(failure)
 	}
 	if r.rec.Run.Finished == "" { // a prune that marked or deleted copies has recorded itself
-		r.finish(leaseCtx, failure)
-		if err := r.record(leaseCtx); err != nil {
+		run.EndStoreRun(leaseCtx, r.env, r.target, &r.rec, failure)
+		if err := run.RecordStoreRun(leaseCtx, r.env, &r.rec, lease); err != nil {
 			return r.rec, err
 		}
 	}
-	if r.rec.Targets[0].Error != "" {
-		failure = nil // it is in the record
-	} else if ledger.IsOutage(failure) { // the prune could not record its end
-		return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, failure)
-	}
-	if ctx.Err() == nil && !isAbandoned(r.rec) && (!options.WillRetry || !run.Retryable(r.rec, nil)) {
-		outcome = r.rec.Run.Outcome
-	}
-	if err := ctx.Err(); err != nil {
-		return r.rec, err
+	result := r.rec.Targets[0]
+	run.ReleaseTask(ctx, r.env, lease, r.rec, result, options.WillRetry && run.Retryable(r.rec, nil))
+	switch {
+	case result.CutShortBy != "" && ctx.Err() != nil:
+		return r.rec, ctx.Err()
+	case result.Error != "":
+		return r.rec, nil
 	}
 	return r.rec, failure
 }
@@ -113,52 +107,9 @@ func (r *storeRun) notClaimed(err error) (record.Record, error) {
 	if !ok {
 		return r.rec, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
-	r.rec.Run.Outcome = run.Skipped
+	r.rec.Run.Outcome = record.NotRun
 	r.rec.Run.Skipped = []record.Skipped{skipped}
 	return r.rec, nil
-}
-
-// finish completes the record of a run that deleted nothing.
-func (r *storeRun) finish(ctx context.Context, failure error) {
-	result := &r.rec.Targets[0]
-	outcome := run.Done
-	switch {
-	case failure == nil && r.rec.DryRun && r.task.StoreTask.Operation == policies.PruneStore:
-		outcome = run.Planned
-	case failure == nil:
-	case ctx.Err() != nil:
-		outcome = run.Interrupted
-		result.Error = context.Cause(ctx).Error()
-		result.Failure = run.FailedInterrupted
-	case errors.As(failure, new(*operation.ConnectionError)):
-		outcome = run.Failed
-		result.Error = failure.Error()
-		result.Failure = run.FailedConnection
-	case errors.Is(failure, prune.ErrRangesUnknown):
-		outcome = run.Failed
-		result.Error = failure.Error()
-		result.Failure = run.FailedData
-	default:
-		outcome = run.Failed
-		result.Error = failure.Error()
-		result.Failure = run.FailedOther
-	}
-	r.rec.Run.Outcome = outcome
-	r.rec.Run.Finished = r.env.Now().Format(time.RFC3339)
-	if now, err := r.env.AgentTime(ctx, r.target); err == nil && r.rec.IsSimulated() {
-		r.rec.Run.SimulatedTimes = map[string]string{r.target.Name: now.Format(time.RFC3339)}
-	}
-}
-
-// record stores the finished run in the ledger.
-func (r *storeRun) record(ctx context.Context) error {
-	begun := r.rec
-	begun.Run.Outcome = ledger.Unfinished
-	begun.Run.Finished = ""
-	if err := r.env.Ledger.BeginRun(context.WithoutCancel(ctx), begun); err != nil {
-		return fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
-	}
-	return run.FinishRun(ctx, r.env, &r.rec, r.lease)
 }
 
 // verify verifies the copies, and returns the first problem.

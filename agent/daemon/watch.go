@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
@@ -231,7 +230,7 @@ func (s *Scheduler) triggerReason(ctx context.Context, check ScheduledRun, watch
 	isRecent := func(row ledger.ScheduledRunStatus) bool {
 		return check.At.Sub(t.Schedule.KeyTime(row.Key)).Abs() < trigger.MinInterval // the ledger's clock may not be the agent's
 	}
-	for _, name := range []string{t.Name, run.TriggeredName(t.Name)} {
+	for _, name := range []string{t.Name, ledger.TriggeredName(t.Name)} {
 		if rows, err := s.Ledger.ScheduledRuns(ctx, check.Target.Name, name, keySearchLimit); err != nil || slices.ContainsFunc(rows, isRecent) {
 			return "", err
 		}

@@ -21,7 +21,7 @@ type Summary struct {
 	DryRun   bool            `json:"dry_run"`
 	Started  time.Time       `json:"started"`
 	Finished time.Time       `json:"finished,omitzero"` // zero for an unfinished run
-	Outcome  string          `json:"outcome"`
+	Outcome  record.Outcome  `json:"outcome"`
 	Host     string          `json:"host"`
 	Targets  []TargetSummary `json:"-"`
 }
@@ -36,11 +36,11 @@ type TargetSummary struct {
 
 // Filter selects runs. The zero value selects all.
 type Filter struct {
-	Target, Task string    // the run includes this target and task
-	Outcome      string    // outcome of the whole run
-	Since, Until time.Time // Since <= start time < Until
-	Before       string    // ID of a run; selects those that began earlier
-	Limit        int       // maximum number of runs; 0 means no limit
+	Target, Task string         // the run includes this target and task
+	Outcome      record.Outcome // outcome of the whole run
+	Since, Until time.Time      // Since <= start time < Until
+	Before       string         // ID of a run; selects those that began earlier
+	Limit        int            // maximum number of runs; 0 means no limit
 }
 
 // whereClause returns the filter as an SQL condition and its arguments. The query must refer to

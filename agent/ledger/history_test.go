@@ -55,7 +55,7 @@ func TestRecordRoundTrip(t *testing.T) {
 	}
 	list, err := l.Runs(ctx, Filter{})
 	must(t, err)
-	if len(list) != 1 || list[0].Outcome != Unfinished || !list[0].Finished.IsZero() {
+	if len(list) != 1 || list[0].Outcome != record.Unfinished || !list[0].Finished.IsZero() {
 		t.Errorf("summary of an unfinished run: %+v", list)
 	}
 	if observed, err := l.HasObserved(ctx, "ORDERS"); err != nil || observed {

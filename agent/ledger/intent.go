@@ -32,6 +32,7 @@ type intentBody struct {
 	Actions []sdk.Action `json:"actions"`
 	// Segments is empty, or has an element for each action.
 	Segments []SegmentDetails `json:"segments,omitempty"`
+	StartID  string           `json:"start_id,omitempty"` // see [Intent]
 }
 
 // intentRow is a row of the open_intent table.
@@ -54,13 +55,16 @@ func intentSeq(id int64) int64 { return id / MaxBatch }
 // manager or a single other action. It returns ErrLeaseLost if the lease is no longer
 // valid. For deletes, segments describes the segment of each action; see [Ledger.Deletions].
 func (l *Ledger) RecordIntent(ctx context.Context, lease *Lease, actions []sdk.Action, segments ...SegmentDetails) error {
-	return l.RecordIntents(ctx, lease, []Intent{{actions, segments}})
+	return l.RecordIntents(ctx, lease, []Intent{{Actions: actions, Segments: segments}})
 }
 
 // Intent holds the arguments of [Ledger.RecordIntent].
 type Intent struct {
 	Actions  []sdk.Action
 	Segments []SegmentDetails
+	// StartID identifies the start of the queue manager to which a command is sent, as
+	// observe.ReadStartID does. It is set only for media images, and only if it is known.
+	StartID string
 }
 
 // RecordIntents is like [Ledger.RecordIntent] for several intents. It records all or none.
@@ -82,7 +86,7 @@ func (l *Ledger) RecordIntents(ctx context.Context, lease *Lease, intents []Inte
 		}
 		for _, intent := range intents {
 			w.tip.OpenIntents += int64(len(intent.Actions))
-			body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: intent.Actions, Segments: intent.Segments}
+			body := intentBody{Epoch: lease.epoch, Task: run.Policy, Actions: intent.Actions, Segments: intent.Segments, StartID: intent.StartID}
 			seq, err := w.appendJSON(row{Kind: kindIntent, Target: run.Target, Task: run.Task, Run: run.Run}, body)
 			if err != nil {
 				return err
@@ -164,6 +168,7 @@ type OpenIntent struct {
 	State     sdk.State // pending, unknown, or empty if no outcome was recorded
 	Live      bool      // the intent's lease is still valid, so the action may be in progress
 	Action    sdk.Action
+	StartID   string // see [Intent]
 }
 
 // OpenIntents returns the open intents of all tasks on a target, oldest first. An empty
@@ -213,6 +218,7 @@ func (l *Ledger) openIntents(ctx context.Context, target string) ([]OpenIntent, 
 		open.Run = logRow.Run
 		open.At = logRow.timestamp()
 		open.Action = intent.Actions[index]
+		open.StartID = intent.StartID
 	}
 	return list, nil
 }

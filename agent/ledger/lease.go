@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // ErrLeaseLost reports that a lease has expired, been released or been taken over. The
@@ -158,19 +159,19 @@ func (lease *Lease) Renew(ctx context.Context) error {
 // outcome, so that the same run (see ScheduledRun.Key) cannot be claimed again. An
 // expired lease can still be released. If another process has taken the lease over,
 // Release returns ErrLeaseLost.
-func (lease *Lease) Release(ctx context.Context, outcome string) error {
+func (lease *Lease) Release(ctx context.Context, outcome record.Outcome) error {
 	return lease.end(ctx, outcome, true /* completed */)
 }
 
 // Abandon releases the lease without completing the scheduled run, which can be claimed
 // again immediately. outcome is the reason.
-func (lease *Lease) Abandon(ctx context.Context, outcome string) error {
+func (lease *Lease) Abandon(ctx context.Context, outcome record.Outcome) error {
 	return lease.end(ctx, outcome, false /* completed */)
 }
 
 // end implements Release (completed is true) and Abandon (completed is false).
-func (lease *Lease) end(ctx context.Context, outcome string, completed bool) error {
-	if err := validateField("outcome", outcome, requiredField); err != nil {
+func (lease *Lease) end(ctx context.Context, outcome record.Outcome, completed bool) error {
+	if err := validateField("outcome", string(outcome), requiredField); err != nil {
 		return err
 	}
 	run := lease.run
@@ -195,10 +196,10 @@ func (lease *Lease) end(ctx context.Context, outcome string, completed bool) err
 
 // releaseBody is the body of the audit log row that records the release of a lease.
 type releaseBody struct {
-	Key       string `json:"key,omitempty"`
-	Epoch     int64  `json:"epoch"`
-	Outcome   string `json:"outcome"`
-	Abandoned bool   `json:"abandoned,omitempty"`
+	Key       string         `json:"key,omitempty"`
+	Epoch     int64          `json:"epoch"`
+	Outcome   record.Outcome `json:"outcome"`
+	Abandoned bool           `json:"abandoned,omitempty"`
 }
 
 // ExpiredLease is a lease that was neither released nor taken over, usually because its

@@ -364,7 +364,7 @@ func TestCopies(t *testing.T) {
 		}
 		run := ScheduledRun{Target: "at-" + name, Task: "log", Policy: "conservative/receivers", Run: "run-" + name, Holder: "h", TTL: time.Hour}
 		rec := testRecord(run.Run, s.clock.Now())
-		rec.Run.Outcome = Unfinished
+		rec.Run.Outcome = record.Unfinished
 		rec.Run.User = "ann"
 		rec.Targets = []record.Target{{Name: run.Target, Policy: "conservative", Task: "receivers", Actions: []record.Action{{Outcome: sdk.Planned}}}, {Name: run.Target, Task: "idle"}}
 		must(t, s.BeginRun(ctx, rec))

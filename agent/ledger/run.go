@@ -18,9 +18,6 @@ var (
 	ErrRunFinished = errors.New("the run has already finished")
 )
 
-// Unfinished is the outcome of a run that is in progress or whose process died.
-const Unfinished = "unfinished"
-
 // runRow is a row of the run table. The ledger's audit log (see appendRow) holds the full
 // record of a run twice: in a begin row and in a finish row. The tables run and
 // run_target are indexes for finding those rows.
@@ -30,7 +27,8 @@ type runRow struct {
 	mode                string
 	dryRun              bool
 	started, finished   int64 // Unix nanoseconds; finished is 0 if unfinished
-	outcome, host       string
+	outcome             record.Outcome
+	host                string
 }
 
 // unfinished returns a copy of r as it is stored when the run begins, without a finish
@@ -39,7 +37,7 @@ func (r runRow) unfinished(beginSeq int64) runRow {
 	r.beginSeq = beginSeq
 	r.finishSeq = 0
 	r.finished = 0
-	r.outcome = Unfinished
+	r.outcome = record.Unfinished
 	return r
 }
 
@@ -177,7 +175,7 @@ func indexRowsOf(rec record.Record) (runRow, []targetRow, error) {
 		}
 		targets[i] = targetRow{
 			target: t.Name, task: t.Task, policy: t.Policy, plugin: t.Plugin,
-			observed: observedNanos(t), succeeded: t.Succeeded(rec.IsDryRun(t)), totals: string(totals),
+			observed: observedNanos(t), succeeded: rec.IsSuccess(t), totals: string(totals),
 		}
 	}
 	return run, targets, nil

@@ -26,6 +26,10 @@ type ScheduledRun struct {
 	TTL    time.Duration // lease duration; should be several times the renewal interval
 }
 
+// TriggeredName returns the name under which the triggered runs of a task are claimed. It
+// differs from the task name so that a triggered run does not hide a missed scheduled run.
+func TriggeredName(task string) string { return task + " (triggered)" }
+
 // String returns "TASK on TARGET".
 func (run ScheduledRun) String() string { return run.Task + " on " + run.Target }
 

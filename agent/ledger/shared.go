@@ -24,13 +24,13 @@ func Location(dir, url string) string {
 	return postgres.Describe(url)
 }
 
-// Outages returns how many operations have failed because the database was unreachable. A
+// Outages returns how many operations have failed because the database was unreachable or full. A
 // run compares two values, because some of its ledger errors become findings or results.
 func (l *Ledger) Outages() int64 {
 	if !l.shared {
-		return 0
+		return l.fullErrors.Load()
 	}
-	return l.outages()
+	return l.fullErrors.Load() + l.outages()
 }
 
 func (o Options) postgresOptions(readOnly bool) postgres.Options {
@@ -172,6 +172,12 @@ func (l *Ledger) arrayElements() string {
 		return "(SELECT ordinality - 1 AS key, value FROM json_array_elements_text(?) WITH ORDINALITY) AS elements"
 	}
 	return "json_each(?)"
+}
+
+// IsTemporary reports whether an operation has failed because the ledger was unavailable, busy or full.
+// The same operation may then succeed later.
+func IsTemporary(err error) bool {
+	return errors.Is(err, ErrUnavailable) || errors.Is(err, ErrBusy) || errors.Is(err, ErrFull)
 }
 
 // IsOutage reports whether err means that the database could not be used for a while. Such an error

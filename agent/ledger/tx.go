@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -33,10 +34,15 @@ func (l *Ledger) update(ctx context.Context, op string, fn func(*writeTx) error)
 	if l.readOnly {
 		return fmt.Errorf("%s: %w: it was opened for reading", op, ErrReadOnly)
 	}
-	if err := l.runTx(ctx, fn); err != nil {
-		return fmt.Errorf("%s: %w", op, sqlite.Classify(err))
+	err := l.runTx(ctx, fn)
+	if err == nil {
+		return nil
 	}
-	return nil
+	err = sqlite.Classify(err)
+	if errors.Is(err, ErrFull) {
+		l.fullErrors.Add(1)
+	}
+	return fmt.Errorf("%s: %w", op, err)
 }
 
 func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {

@@ -19,7 +19,7 @@ const noResult = "no result is recorded: it may have been performed, or be in pr
 // determined that outcome.
 func (l *Ledger) RunSoFar(ctx context.Context, id string) (record.Record, error) {
 	rec, err := l.Run(ctx, id)
-	if err != nil || rec.Run.Outcome != Unfinished || rec.DryRun {
+	if err != nil || rec.Run.Outcome != record.Unfinished || rec.DryRun {
 		return rec, err
 	}
 	for i := range rec.Targets {

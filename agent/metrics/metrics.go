@@ -106,7 +106,7 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		for _, task := range target.Tasks {
 			out.task(target.Name, task, now)
 			for i, outcome := range fleet.Outcomes { // also zeros, so that increase() sees the first run
-				runs[[2]string{task.Name, outcome}] += task.Counters.Runs[i]
+				runs[[2]string{task.Name, string(outcome)}] += task.Counters.Runs[i]
 			}
 		}
 	}

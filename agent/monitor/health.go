@@ -98,7 +98,12 @@ func CompareFindings(a, b finding.Finding) int {
 // the record shows in another way.
 func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 	var findings []finding.Finding
-	if t.Error != "" {
+	switch {
+	case t.CutShortBy == record.BySignal:
+		findings = append(findings, Interruption().WithRemedy("%s", finishingRemedy(t, dryRun)))
+	case t.CutShortBy == record.ByTimeout:
+		findings = append(findings, timeoutFinding(t, dryRun))
+	case t.Error != "":
 		findings = append(findings, failureFinding(t))
 	}
 	if !dryRun {
@@ -128,23 +133,46 @@ func reportsMissingData(f finding.Finding) bool {
 	return f.Severity > finding.Info && (f.Code == finding.NoResponse || f.Code == finding.NotChecked)
 }
 
+// Interruption returns the finding for work that a signal has cut short, without a remedy.
+func Interruption() finding.Finding {
+	f := finding.New(finding.RunStopped, "a signal interrupted the run before its work was done").WithSeverity(finding.Warning)
+	f.BlocksDeletion = false
+	return f
+}
+
+func timeoutFinding(t record.Target, dryRun bool) finding.Finding {
+	message := cmp.Or(t.Error, "the run exceeded the schedule's timeout before the task had done its work")
+	return finding.New(finding.TaskFailed, "%s", message).About(t.Policy+"/"+t.Task).
+		WithRemedy("%s To find out why it took so long, see docs/guides/scheduling.md#if-a-run-takes-too-long.", finishingRemedy(t, dryRun))
+}
+
+// finishingRemedy says how to finish the work of a task that was cut short.
+func finishingRemedy(t record.Target, dryRun bool) string {
+	switch {
+	case dryRun:
+		return "Repeat the dry run."
+	case t.Script != "":
+		return "Wait for the next nightly apply. An apply before then could repeat commands that a script has already sent."
+	}
+	return "The next apply finishes the work. To finish it now, run `mqhk run --target {target} --apply`."
+}
+
 func failureFinding(t record.Target) finding.Finding {
 	task := t.Policy + "/" + t.Task
-	if t.Failure == "plan-rejected" { // its error says so
+	if t.Failure == record.FailedPlanRejected { // its error says so
 		return finding.New(finding.TaskFailed, "%s", t.Error).About(task).WithRemedy("Make a new plan with `mqhk plan --target {target} -o FILE`, and review it.")
 	}
 	return finding.New(finding.TaskFailed, "%s: %s", failureLabel(t), t.Error).About(task)
 }
 
 func failureLabel(t record.Target) string {
-	labels := map[string]string{
-		"plugin":         "plugin " + t.Plugin + " failed",
-		"connection":     "connection failed",
-		"authentication": "authentication failed",
-		"locked":         "locked by another agent",
-		"interrupted":    "not started",
+	labels := map[record.Failure]string{
+		record.FailedPlugin:         "plugin " + t.Plugin + " failed",
+		record.FailedConnection:     "connection failed",
+		record.FailedAuthentication: "authentication failed",
+		record.FailedLocked:         "locked by another agent",
 	}
-	failure := cmp.Or(t.Failure, "plugin")
+	failure := cmp.Or(t.Failure, record.FailedPlugin)
 	return cmp.Or(labels[failure], "aborted")
 }
 
@@ -175,7 +203,7 @@ func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
-	isExplained := t.Error != "" || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked()
+	isExplained := t.Error != "" || t.CutShortBy == record.BySignal || t.CutShortBy == record.ByTimeout || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked()
 	var unsuccessful []record.Action
 	for _, a := range t.Actions {
 		if a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a) {
@@ -210,6 +238,8 @@ func actionFindings(t record.Target) []finding.Finding {
 			result = "skipped"
 		} else if first.Outcome == sdk.Failed {
 			result = "failed"
+		} else if t.CutShortBy == record.BySignal { // mqhk has stopped waiting for it
+			severity = finding.Warning
 		}
 		separator := ":"
 		if len(actions) > 1 {

@@ -7,7 +7,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -41,7 +40,7 @@ const (
 func isFact(f finding.Finding, t record.Target) bool {
 	switch f.Code {
 	case finding.TaskFailed:
-		return t.Failure == run.FailedConnection || t.Failure == run.FailedAuthentication
+		return t.Failure.IsUnreachable()
 	case finding.StoreUnreadable: // other tasks read only their own store
 		return !t.NoLog
 	case finding.SegmentMissing: // a recovery window or a member's older backups may be all that needs it
@@ -107,7 +106,7 @@ func isAboutRetiredTarget(f finding.Finding, t record.Target) bool {
 // needsApply reports whether a dry run would miss f, a finding of the apply t.
 func needsApply(f finding.Finding, t record.Target) bool {
 	if f.Code == finding.TaskFailed {
-		return len(t.Actions) > 0 || t.Failure == run.FailedOther // such as a timeout
+		return len(t.Actions) > 0 || t.Failure == record.FailedOther || t.CutShortBy == record.ByTimeout
 	}
 	return f.NeedsApply()
 }
@@ -229,6 +228,11 @@ func PruneRemedy(target, storeName string) string {
 	return "Correct the cause, and run `" + store.PruneCommand(target, storeName) + "`."
 }
 
+// InterruptedPruneRemedy is like [PruneRemedy] for a prune that a signal has cut short.
+func InterruptedPruneRemedy(storeName string) string {
+	return "The next apply finishes the prune. To finish it now, run `" + store.PruneCommand("{target}", storeName) + "`."
+}
+
 // Restored returns the checks of a restore of some segments. With isAll, they are all that a media recovery needs.
 func Restored(segments []string, isAll bool) []Check {
 	checks := append(checksOf(checkRestore, segments...), Check{checkRestore, someObject})
@@ -263,6 +267,9 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 		advice = "Put back the copies from a backup of the store. If there is no such backup, give up the copies once no recovery needs them."
 	case finding.ActionFailed: // a prune has left the copies of a retired target
 		f.Severity = finding.Warning
+	case finding.RunStopped: // by a signal
+		f.Message = fmt.Sprintf("a signal interrupted the %s at %s", a.Command, FormatTime(a.At))
+		f.Severity = finding.Warning
 	case finding.SegmentMissing:
 		f.Object = "" // as in a run, whose finding is the same problem
 		f.CheckedBy = append(f.CheckedBy, Check{Kind: checkLog})
@@ -272,6 +279,8 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 	f.Remedy = advice + " The finding ends when " + ending + "."
 	switch {
 	case a.Command != ledger.PruneCommand:
+	case a.Code == finding.RunStopped:
+		f.Remedy = InterruptedPruneRemedy(a.Store)
 	case a.Code == finding.ActionFailed:
 		f.Remedy = PruneRemedy("{object}", a.Store)
 	default:

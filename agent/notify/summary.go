@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -26,7 +25,7 @@ type Summary struct {
 	From         time.Time `json:"from"`
 	To           time.Time `json:"to"`
 	Runs         int       `json:"runs"`         // one for each task on each target
-	Unsuccessful int       `json:"unsuccessful"` // see [record.Target.Succeeded]
+	Unsuccessful int       `json:"unsuccessful"` // see [record.Record.IsSuccess]
 	Deleted      int       `json:"deleted"`      // segments
 	BytesFreed   int64     `json:"bytes_freed"`  // their size
 }
@@ -97,7 +96,7 @@ func (s *Summary) addRuns(ctx context.Context, l *ledger.Ledger, filter ledger.F
 	for _, r := range runs {
 		var rec record.Record // read only for applies with a log, and only once
 		for i, t := range r.Targets {
-			if !targets[t.Target] || t.Policy == operation.ManualPolicy || r.Finished.IsZero() {
+			if !targets[t.Target] || t.Policy == record.ManualPolicy || r.Finished.IsZero() {
 				continue
 			}
 			s.Runs++

@@ -27,7 +27,7 @@ func (r Record) Coverage(t Target) Coverage {
 		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 	}
 	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun)
-	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || r.Run.Outcome == "interrupted" || t.Abandoned
+	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || t.CutShortBy != ""
 	return Coverage{
 		Planned: !isCutShort || t.Observed != "",
 		Applied: !r.IsDryRun(t) && !isCutShort && (!isHindered || slices.ContainsFunc(t.Actions, wasTried)),
@@ -114,7 +114,7 @@ const LossKind = " loss"
 func (r Record) Kind(t Target) string {
 	dryRun := r.IsDryRun(t)
 	c := r.Coverage(t)
-	kind := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.Run.Mode, r.Run.Outcome, dryRun, t.Succeeded(dryRun), t.Observed != "" && t.Error == "")
+	kind := fmt.Sprintf("%s %s dry_run=%t succeeded=%t observed=%t", r.Run.Mode, r.Run.Outcome, dryRun, r.IsSuccess(t), t.Observed != "" && t.Error == "")
 	if t.PolicyFile != "" { // it may only share its name with a policy of the configuration
 		kind += " external"
 	}
@@ -126,7 +126,7 @@ func (r Record) Kind(t Target) string {
 	}
 	switch {
 	case !c.Planned:
-		return kind + " unplanned " + t.Failure
+		return kind + " unplanned " + string(t.Failure)
 	case !dryRun && !c.Applied:
 		kind += " unapplied"
 	}

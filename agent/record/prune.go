@@ -11,4 +11,6 @@ type Prune struct {
 	Kept    int    `json:"kept"`               // the other copies, including those that an earlier prune has marked
 	LeftOut string `json:"left_out,omitempty"` // why the prune was not started
 	Error   string `json:"error,omitempty"`    // why it has failed
+
+	CutShortBy Cause `json:"cut_short_by,omitempty"` // as for a task
 }

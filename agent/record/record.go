@@ -13,6 +13,9 @@ import (
 // Schema is the version of the record format.
 const Schema = "mqhk.report/v1"
 
+// ManualPolicy is the policy name in the record of a command such as restore.
+const ManualPolicy = "(manual)"
+
 // Record is the result of one run.
 type Record struct {
 	Schema  string   `json:"schema"`  // always "mqhk.report/v1"
@@ -71,7 +74,7 @@ type Run struct {
 	Mode     string   `json:"mode"`           // plan, apply, or a command such as prune
 	Started  string   `json:"started"`        // start time, RFC 3339
 	Finished string   `json:"finished"`       // end time, RFC 3339
-	Outcome  string   `json:"outcome"`        // planned, done, partial, failed, interrupted, skipped or unfinished
+	Outcome  Outcome  `json:"outcome"`        // planned, done, partial, failed, interrupted, skipped or unfinished
 	Host     string   `json:"host"`           // where the agent ran
 	User     string   `json:"user,omitempty"` // the account under which it ran; absent if the agent could not start the run
 	Plugins  []Plugin `json:"plugins"`        // plugins and scripts that the run started
@@ -159,10 +162,12 @@ type Target struct {
 	Allow          []string `json:"allow,omitempty"`           // the task's allow list, if it is not the default
 	Observed       string   `json:"observed"`                  // observation time, by the target's clock
 	Error          string   `json:"error,omitempty"`           // why planning or applying stopped
-	Failure        string   `json:"failure,omitempty"`         // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger, data (a prune could not read what it needs) or other
+	Failure        Failure  `json:"failure,omitempty"`         // kind of Error: plugin, connection, authentication, locked (by another agent), plan-rejected, interrupted, ledger, data (a prune could not read what it needs) or other
 	// UnknownStores lists the stores to which the target has been archived, but which the configuration of this run lacks. It is set only in a shared ledger.
 	UnknownStores []string `json:"unknown_stores,omitempty"`
-	// Abandoned is set if the agent was stopped, or lost its lease or the ledger, before the task had succeeded. An agent then repeats the run.
+	// CutShortBy says what has ended the task while it had work left: signal, timeout, or ledger (it was unavailable or full, or a lease has expired). It is absent if nothing has.
+	CutShortBy Cause `json:"cut_short_by,omitempty"`
+	// Abandoned is set if a signal or the ledger has cut a scheduled run short, and an agent repeats it.
 	Abandoned       bool              `json:"abandoned,omitempty"`
 	NoLog           bool              `json:"no_log,omitempty"`           // the plan does not cover log segments, so Recovery, Segments and Totals are empty
 	ReportsRecovery bool              `json:"reports_recovery,omitempty"` // the plugin declares that it reports on the recovery of its objects
@@ -424,40 +429,6 @@ func (t Target) Checker() string {
 
 // IsInModePlan reports whether the task is a dry run even if the run is an apply.
 func (t Target) IsInModePlan() bool { return t.Mode == "plan" }
-
-// Succeeded reports whether the task has no error or critical finding, and completed its
-// actions.
-func (t Target) Succeeded(dryRun bool) bool {
-	isCritical := func(f finding.Finding) bool { return f.Severity == finding.Critical }
-	return t.Error == "" && !slices.ContainsFunc(t.Findings, isCritical) && t.ActionsComplete(dryRun)
-}
-
-// ActionsComplete reports whether every action was done, was withheld or, in a dry run, was
-// planned.
-func (t Target) ActionsComplete(dryRun bool) bool {
-	for _, a := range t.Actions {
-		if a.Outcome != sdk.Done && !t.Withheld(a) && (!dryRun || a.Outcome != sdk.Planned) {
-			return false
-		}
-	}
-	return true
-}
-
-// Withheld reports whether the action was not performed because the task's allow list
-// does not include it, because the run stopped for a hold, a note or a restore, or because the
-// system still uses a segment or has a unit of work open. A withheld action does not fail the run.
-func (t Target) Withheld(a Action) bool {
-	has := func(code finding.Code) bool { return finding.Has(t.Findings, code) }
-	switch a.Outcome {
-	case sdk.Planned:
-		return has(finding.StoppedOnRequest) || has(finding.OptInRequired)
-	case sdk.Skipped:
-		return has(finding.StoppedOnRequest) || has(finding.DeletionRefused)
-	case sdk.Retry:
-		return a.Kind == sdk.KindDelete || a.Kind == sdk.KindCommand
-	}
-	return false
-}
 
 // IsBlocked reports whether a finding blocks all deletion in a plan.
 func (t Target) IsBlocked() bool {

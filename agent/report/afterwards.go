@@ -130,6 +130,7 @@ func (o overview) announcements() []string {
 		}
 		return text + "; `mqhk archive prune " + name + "` shows them."
 	})
+	sentences = append(sentences, describeCutShort(o.Record)...)
 	sentences = append(sentences, describePrunes(o.Prunes)...)
 	switch {
 	case o.Run.PlanExpires != "":
@@ -151,6 +152,28 @@ func (o overview) describeSubjects(plans []record.Target) string {
 
 func targetNames(plans []record.Target) []string {
 	return repeat.Distinct(plans, func(t record.Target) string { return t.Name })
+}
+
+// describeCutShort names the tasks that a signal or a timeout has stopped, and those that it has kept
+// from starting.
+func describeCutShort(rec record.Record) []string {
+	tasks := slices.DeleteFunc(slices.Clone(rec.Targets), func(t record.Target) bool {
+		return t.CutShortBy != record.BySignal && t.CutShortBy != record.ByTimeout
+	})
+	var sentences []string
+	for _, alike := range repeat.Group(tasks, record.Target.IsUnstarted) {
+		var names []string
+		for _, same := range repeat.Group(alike, func(t record.Target) string { return t.Policy + "/" + t.Task }) {
+			targets := repeat.Distinct(same, func(t record.Target) string { return t.Name })
+			names = append(names, fmt.Sprintf("%s/%s on %s", same[0].Policy, same[0].Task, abbreviateList(targets)))
+		}
+		label := "Not finished"
+		if alike[0].IsUnstarted() {
+			label = "Not started"
+		}
+		sentences = append(sentences, label+": "+strings.Join(names, "; ")+".")
+	}
+	return sentences
 }
 
 func (o overview) addAnnouncements(d *document) {

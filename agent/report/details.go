@@ -330,7 +330,7 @@ func addRunInfo(d *document, run record.Run) {
 	if run.Late {
 		due += ", late: catching up on a missed run"
 	}
-	info := pairs("run", cmp.Or(run.ID, "(not recorded)"), "mode", run.Mode, "outcome", run.Outcome, "started", run.Started, "finished", run.Finished,
+	info := pairs("run", cmp.Or(run.ID, "(not recorded)"), "mode", run.Mode, "outcome", string(run.Outcome), "started", run.Started, "finished", run.Finished,
 		"host", run.Host, "user", run.User, "due", due, "triggered", run.Trigger, "saved plan", run.Plan, "saved plan expires", run.PlanExpires)
 	for _, p := range run.Plugins {
 		label := "plugin " + p.Name

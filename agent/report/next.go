@@ -37,7 +37,7 @@ func addNextCommands(d *document, o overview, options Options) {
 	}
 	worst := o.targets[0]
 	isCritical := func(r result) bool { return r.health.State == monitor.Critical }
-	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure == "connection" || p.Failure == "authentication" })
+	isUnreachable := slices.ContainsFunc(worst.plans, func(p record.Target) bool { return p.Failure.IsUnreachable() })
 	switch {
 	case isUnfinished(rec.Run):
 		suggest("see the open actions", "status")

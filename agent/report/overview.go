@@ -319,4 +319,4 @@ func lacksStore(plan record.Target) bool { return finding.Has(plan.Findings, fin
 
 // isUnfinished reports whether the run was killed or is still running. The ledger then has
 // only its targets and tasks, and the actions that it has announced.
-func isUnfinished(run record.Run) bool { return run.Outcome == "unfinished" }
+func isUnfinished(run record.Run) bool { return run.Outcome == record.Unfinished }

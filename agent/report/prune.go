@@ -15,7 +15,10 @@ func describePrunes(prunes []record.Prune) []string {
 	hasOnlyFailed := func(p record.Prune) bool { return p.Error != "" && p.Deleted+p.Marked == 0 }
 	prunes = slices.DeleteFunc(slices.Clone(prunes), hasOnlyFailed)
 	var sentences []string
-	for _, alike := range repeat.Group(prunes, func(p record.Prune) [2]string { return [2]string{p.Store, p.LeftOut} }) {
+	likeness := func(p record.Prune) record.Prune {
+		return record.Prune{Store: p.Store, LeftOut: p.LeftOut, CutShortBy: p.CutShortBy}
+	}
+	for _, alike := range repeat.Group(prunes, likeness) {
 		targets := abbreviateList(repeat.Distinct(alike, func(p record.Prune) string { return p.Target }))
 		subject := "the prune"
 		if alike[0].Store != "" {
@@ -43,6 +46,9 @@ func describePrune(alike []record.Prune) string {
 	}
 	if sum.Marked > 0 {
 		parts = append(parts, "marked "+humanize.Count(sum.Marked, "copy")+" for later deletion")
+	}
+	if alike[0].CutShortBy == record.BySignal {
+		return humanize.List(append(parts, "was interrupted"))
 	}
 	if sum.Kept > 0 {
 		parts = append(parts, "kept "+humanize.Count(sum.Kept, "copy"))

@@ -87,7 +87,7 @@ func (o overview) headline() (mode string, result cell) {
 	case isFirstRun(o.Record):
 		text = "no changes; the first run is always a dry run"
 	}
-	if o.Run.Outcome == "interrupted" {
+	if o.IsInterrupted() {
 		text = "INTERRUPTED; " + text
 	}
 	worst := stateStyles[o.targets[0].health.State]
@@ -193,7 +193,7 @@ func (o overview) describeTotal() string {
 		return "pruned the store"
 	case slices.ContainsFunc(o.Targets, hasAttemptedAction):
 		return "no change is known to have succeeded"
-	case o.Run.Outcome == "done" && len(o.Run.Skipped) == 0 && !slices.ContainsFunc(o.Targets, hasWorkLeft):
+	case o.Run.Outcome == record.Done && len(o.Run.Skipped) == 0 && !slices.ContainsFunc(o.Targets, hasWorkLeft):
 		return "there was nothing to do"
 	}
 	return "nothing was changed"

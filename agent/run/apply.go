@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
@@ -87,12 +88,10 @@ func (t *lockedTask) unlock(ctx context.Context, err error) error {
 		err = errors.Join(err, closeErr)
 	}
 	if t.turn != nil {
-		t.runner.ReleaseLease(ctx, t.turn, Done)
+		t.runner.ReleaseLease(ctx, t.turn, record.Done)
 	}
-	if t.lock.Remaining() <= 0 {
-		t.shared.leaseExpired = true
-	}
-	t.lock.Unlock(ctx, Done)
+	res.lostLease = t.lock.Remaining() <= 0 && (err != nil || res.facts.HasUndoneAction())
+	t.lock.Unlock(ctx, record.Done)
 	return err
 }
 
@@ -124,9 +123,8 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 
 // performRound performs the approved actions of a plan, if it has any. The round is valid with an
 // error too, and shows what was done until then.
-func (t *lockedTask) performRound(ctx context.Context, j job, p proposal, checked guard.Result) (account.Round, error) {
+func (t *lockedTask) performRound(ctx context.Context, j job, p proposal, checked guard.Result, round account.Round) (account.Round, error) {
 	r := t.runner
-	round := r.newRound(ctx, j, p, checked)
 	if !j.task.IsCustom() {
 		err := r.writeSidecar(ctx, j, p.Snapshot, checked.Plan.Actions)
 		if errors.Is(err, connect.ErrUnreachable) {
@@ -234,8 +232,8 @@ func (t *lockedTask) checkLogContent(ctx context.Context, snap snapshot.Snapshot
 }
 
 // readBack observes the log once more, if a round has involved it. That shows whether the deleted
-// segments are gone, and whether the policy's guarantee holds.
-func (t *lockedTask) readBack(ctx context.Context) error {
+// segments are gone, and whether the policy's guarantee holds. With mayRetry, it has two attempts.
+func (t *lockedTask) readBack(ctx context.Context, mayRetry bool) error {
 	r := t.runner
 	res := t.result
 	j := res.job
@@ -245,8 +243,15 @@ func (t *lockedTask) readBack(ctx context.Context) error {
 	if t.rounds > 0 {
 		t.performer.WaitForCommands(ctx)
 	}
-	ctx = context.WithoutCancel(ctx)
+	ctx = operation.Finishing(ctx)
 	found, err := t.performer.ReadBack(ctx)
+	if mayRetry && (err != nil || found.IsIncomplete()) { // one query that fails is no reason for an alarm
+		retryCtx, _ := stall.Track(ctx)
+		found, err = t.performer.ReadBack(retryCtx)
+	}
+	if ctx.Err() != nil { // the findings may be about canceled queries
+		return context.Cause(ctx)
+	}
 	if err != nil || found == nil {
 		return err
 	}
@@ -304,6 +309,7 @@ func (t *lockedTask) makeFinalPlan(ctx context.Context) {
 	res := t.result
 	j := res.job
 	j.saved = nil
+	ctx = operation.Finishing(ctx)
 	if res.facts.HasSentCommand() || res.facts.EndsWithCommand() {
 		j = j.after(res.facts)
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
@@ -82,7 +83,7 @@ func TestManifestRecordsObservedMetadata(t *testing.T) {
 	spy := fixture.spyOnStore()
 	journalState := fixture.journalState()
 	rec := fixture.run(connect.Apply, "conservative")
-	if rec.Run.Outcome != Done || len(spy.metadata) == 0 || len(spy.metadata) != rec.Targets[0].ReadBack.Deleted {
+	if rec.Run.Outcome != record.Done || len(spy.metadata) == 0 || len(spy.metadata) != rec.Targets[0].ReadBack.Deleted {
 		t.Fatalf("outcome %s, %d receivers archived, read-back %+v", rec.Run.Outcome, len(spy.metadata), rec.Targets[0].ReadBack)
 	}
 	recoveryPoints := store.RecoveryPoints(journalState.Inventory.Required)
@@ -119,7 +120,7 @@ func TestGuardDetectsDiscardedCopy(t *testing.T) {
 		before := fixture.receivers()
 		rec := fixture.run(connect.Apply, policy)
 		target := rec.Targets[0]
-		if len(spy.metadata) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != Partial {
+		if len(spy.metadata) == 0 || !hasFinding(target, finding.GuardRefused) || rec.Run.Outcome != record.Partial {
 			t.Errorf("%s: %d receivers archived, outcome %s, findings %v", policy, len(spy.metadata), rec.Run.Outcome, target.Findings)
 		}
 		if after := fixture.receivers(); !slices.Equal(before, after) {
@@ -139,7 +140,7 @@ func TestOnlyUnsavedReceiversSuppressInquiry(t *testing.T) {
 	writerSpy := fixture.spyOnWriter()
 	unsaved := map[string]bool{}
 	writerSpy.remove = func(_ context.Context, id recovery.SegmentID, isUnsaved bool) { unsaved[id.Name] = isUnsaved }
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != record.Done {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	if len(unsaved) < 2 {

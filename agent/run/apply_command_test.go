@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -177,7 +178,7 @@ func TestCommandWithUnknownOutcomeIsNotSentAgain(t *testing.T) {
 	// Once the plugin confirms the earlier command, it can be sent again.
 	plugin.confirm = func(int) (sdk.Result, error) { return sdk.Result{State: sdk.Done, Evidence: "clear"}, nil }
 	fixture.plugin = plugin
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || len(fixture.receivers()) != len(before)+1 {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != record.Done || len(fixture.receivers()) != len(before)+1 {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }
@@ -216,7 +217,7 @@ func TestInterruptedDuringCommand(t *testing.T) {
 	fixture.plugin = plugin
 	before := len(fixture.receivers())
 	rec, err := Run(ctx, fixture.options(connect.Apply, "unsaved"))
-	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != Interrupted {
+	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != record.Interrupted {
 		t.Errorf("error %v, outcome %s; want an interrupted run", err, rec.Run.Outcome)
 	}
 	for i, a := range rec.Targets[0].Actions {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -84,13 +85,13 @@ func TestDeletesAreSyncedBeforeRecording(t *testing.T) {
 			t.Errorf("%d syncs, with %d of %d deletes still open in the ledger", syncs, openIntentsAtSync, removed)
 		}
 		switch open := fixture.countOpenIntents(); {
-		case syncErr == nil && (open != 0 || rec.Run.Outcome != Done):
+		case syncErr == nil && (open != 0 || rec.Run.Outcome != record.Done):
 			t.Errorf("%d open intents, outcome %s", open, rec.Run.Outcome)
-		case syncErr != nil && (open != removed || !strings.Contains(target.Error, broken.Error()) || rec.Run.Outcome != Failed):
+		case syncErr != nil && (open != removed || !strings.Contains(target.Error, broken.Error()) || rec.Run.Outcome != record.Failed):
 			t.Errorf("%d of %d deletes open, outcome %s, error %q", open, removed, rec.Run.Outcome, target.Error)
 		}
 		fixture.wrapDialer = nil
-		if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Done || fixture.countOpenIntents() != 0 {
+		if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != record.Done || fixture.countOpenIntents() != 0 {
 			t.Errorf("the next run: %s, %d open", next.Run.Outcome, fixture.countOpenIntents())
 		}
 	}
@@ -173,7 +174,7 @@ func TestDeleteTimeoutIsLimitedByLease(t *testing.T) {
 		}
 		opts := fixture.options(connect.Apply, "unsaved")
 		opts.LeaseDuration = lease
-		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Done || removed == 0 {
+		if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != record.Done || removed == 0 {
 			t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 		}
 	}
@@ -199,7 +200,7 @@ func TestDeletesAreBatched(t *testing.T) {
 		return next()
 	}
 	rec := fixture.run(connect.Apply, "unsaved")
-	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted != removed {
+	if removed <= deletesPerSync || removed >= deletesPerSync+ledger.MaxBatch || rec.Run.Outcome != record.Done || rec.Targets[0].ReadBack.Deleted != removed {
 		t.Fatalf("%d deleted, %s: %+v", removed, rec.Run.Outcome, rec.Targets[0].ReadBack)
 	}
 	batch := ledger.MaxBatch
@@ -290,7 +291,7 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 			if !strings.Contains(target.Actions[1].Evidence, test.evidence) {
 				t.Errorf("evidence %q does not contain %q", target.Actions[1].Evidence, test.evidence)
 			}
-			if laterOutcome == "skipped" && rec.Run.Outcome != Partial {
+			if laterOutcome == "skipped" && rec.Run.Outcome != record.Partial {
 				t.Errorf("run outcome %s, want partial", rec.Run.Outcome)
 			}
 			listFails = false
@@ -307,7 +308,7 @@ func TestUnconfirmedDeleteIsCheckedByListing(t *testing.T) {
 			}
 			// The next run reconciles the open intents and deletes the rest.
 			fixture.wrapDialer = nil
-			if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != Done {
+			if next := fixture.run(connect.Apply, "unsaved"); next.Run.Outcome != record.Done {
 				t.Errorf("the next run: %s, %v", next.Run.Outcome, next.Targets[0].Findings)
 			}
 			if open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
@@ -343,7 +344,7 @@ func TestDeletesStopWhenQueueManagerEnds(t *testing.T) {
 	if left := len(fixture.receivers()); left != before-2 {
 		t.Errorf("%d of %d receivers remain, want 2 deleted", left, before)
 	}
-	if !hasFinding(rec.Targets[0], finding.RunStopped) || rec.Run.Outcome != Partial {
+	if !hasFinding(rec.Targets[0], finding.RunStopped) || rec.Run.Outcome != record.Partial {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

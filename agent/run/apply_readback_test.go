@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -43,7 +44,7 @@ func TestReadBackReportsViolation(t *testing.T) {
 		t.Fatalf("%d of %d planned deletes were performed: %v", removed, deletes, target.Findings)
 	}
 	if f := target.Findings[0]; f.Code != finding.GuaranteeViolated ||
-		!strings.Contains(f.Message, `restart: the policy guarantees "immediate", but it is now "impossible"`) || rec.Run.Outcome != Partial {
+		!strings.Contains(f.Message, `restart: the policy guarantees "immediate", but it is now "impossible"`) || rec.Run.Outcome != record.Partial {
 		t.Errorf("outcome %s, first finding %v, read-back %+v", rec.Run.Outcome, f, *target.ReadBack)
 	}
 }
@@ -81,7 +82,7 @@ func TestReadBackFindsUndeletedSegment(t *testing.T) {
 	if len(left) != 2 {
 		t.Fatalf("receivers %v remain, want 2", left)
 	}
-	if f := target.Findings[0]; !strings.Contains(f.Message, left[0]+" was deleted but is still listed") || rec.Run.Outcome != Partial {
+	if f := target.Findings[0]; !strings.Contains(f.Message, left[0]+" was deleted but is still listed") || rec.Run.Outcome != record.Partial {
 		t.Errorf("first finding %v, outcome %s", f, rec.Run.Outcome)
 	}
 	if target.ReadBack.Deleted != len(target.Actions)-1 || target.ReadBack.Segments != 2 {
@@ -108,7 +109,7 @@ func TestIncompleteReadBackIsNoSuccess(t *testing.T) {
 		return next()
 	}
 	rec := fixture.run(connect.Apply, "unsaved")
-	if !isSynced.Load() || rec.Run.Outcome == Done {
+	if !isSynced.Load() || rec.Run.Outcome == record.Done {
 		t.Errorf("outcome %s: %s", rec.Run.Outcome, allMessages(rec.Targets[0]))
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -76,7 +77,7 @@ func TestLiveIntentIsNotReconciled(t *testing.T) {
 	fixture.must(err)
 	fixture.must(fixture.ledger.RecordIntent(t.Context(), lease, []sdk.Action{fixture.deleteAction(receivers[0])}))
 	rec := fixture.run(connect.Apply, "unsaved")
-	if rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
+	if rec.Run.Outcome != record.Done || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("outcome %s, findings %v error %s", rec.Run.Outcome, rec.Targets[0].Findings, rec.Targets[0].Error)
 	}
 	open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS")
@@ -110,7 +111,7 @@ func TestIntentStaysOpenWithoutSegmentList(t *testing.T) {
 		t.Errorf("open intents %+v, error %v, findings %v", open, err, rec.Targets[0].Findings)
 	}
 	listFails = false
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || fixture.countOpenIntents() != 0 {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != record.Done || fixture.countOpenIntents() != 0 {
 		t.Errorf("with the list available: outcome %s and %d open intents, want applied and none", rec.Run.Outcome, fixture.countOpenIntents())
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/finding"
@@ -64,7 +65,7 @@ func TestPluginCanRequestSecondRound(t *testing.T) {
 	*plugin.requests = nil
 	rec := fixture.run(connect.Apply, "unsaved")
 	target := rec.Targets[0]
-	if rec.Run.Outcome != Done || len(*plugin.requests) != 2 {
+	if rec.Run.Outcome != record.Done || len(*plugin.requests) != 2 {
 		t.Fatalf("%s after %d plans: %v", rec.Run.Outcome, len(*plugin.requests), target.Findings)
 	}
 	second := (*plugin.requests)[1]
@@ -123,7 +124,7 @@ func TestRoundsAreLimited(t *testing.T) {
 	plugin := alwaysReplanPlugin{newCommandPlugin(recordImages)}
 	fixture.plugin = plugin
 	rec := fixture.run(connect.Apply, "unsaved")
-	if got := len(*plugin.requests); got != maxRounds || rec.Run.Outcome != Done {
+	if got := len(*plugin.requests); got != maxRounds || rec.Run.Outcome != record.Done {
 		t.Errorf("%d plans and outcome %s, want maxRounds plans and applied", got, rec.Run.Outcome)
 	}
 	var ids []string
@@ -208,7 +209,7 @@ func TestJobObservesAgainAfterItsTurn(t *testing.T) {
 	if err := task.takeTurn(t.Context()); err != nil {
 		t.Fatal(err)
 	}
-	r.ReleaseLease(t.Context(), task.turn, Done)
+	r.ReleaseLease(t.Context(), task.turn, record.Done)
 	if shared.responses != nil {
 		t.Error("the next plan would use the earlier responses")
 	}

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
 )
 
 // starterFunc implements Plugins.
@@ -40,7 +41,7 @@ func TestBatchSharesPlugin(t *testing.T) {
 		t.Errorf("the error %v is not retryable", err)
 	}
 	for range 3 {
-		if rec, err := Plan(t.Context(), opts); err != nil || rec.Run.Outcome != Planned {
+		if rec, err := Plan(t.Context(), opts); err != nil || rec.Run.Outcome != record.Planned {
 			t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 		}
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -61,7 +62,7 @@ func noTargetError(targets []mq.Target) error {
 var ErrNoConstraints = errors.New("cannot run without the retention constraints of the configuration")
 
 // ErrNotRecorded means that a run could not be claimed or begun in the ledger, or that the
-// ledger was unavailable at its end. A scheduled run can then be claimed again.
+// ledger was unavailable or full at its end. A scheduled run can then be claimed again.
 var ErrNotRecorded = errors.New("recording the run")
 
 // Retryable reports whether a run with this result failed only because its plugin could not
@@ -71,12 +72,12 @@ func Retryable(rec record.Record, err error) bool {
 		return errors.As(err, new(*PluginError))
 	}
 	return len(rec.Targets) > 0 && !Attempted(rec) &&
-		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure != FailedConnection })
+		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure != record.FailedConnection })
 }
 
 // LedgerFailed reports whether a run with this result failed because of the ledger.
 func LedgerFailed(rec record.Record, err error) bool {
-	return errors.Is(err, ErrNotRecorded) || slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure == FailedLedger })
+	return errors.Is(err, ErrNotRecorded) || slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.Failure == record.FailedLedger })
 }
 
 // Attempted reports whether a run attempted any action.
@@ -86,19 +87,6 @@ func Attempted(rec record.Record) bool {
 			return a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 		})
 	})
-}
-
-// errInterrupted is the error of a task that was canceled before it had a plan. It does
-// not name the target, so that reports can group it.
-var errInterrupted = errors.New("the run was interrupted before the task started")
-
-// replaceCancellation returns errInterrupted if err was caused by the cancellation of the
-// run, and err otherwise.
-func replaceCancellation(ctx context.Context, err error) error {
-	if ctx.Err() != nil && !operation.IsLeaseLost(ctx) && (errors.Is(err, ctx.Err()) || errors.Is(err, context.Cause(ctx))) {
-		return errInterrupted
-	}
-	return err
 }
 
 // ConfigError holds the errors that plugins found in task configurations.
@@ -121,42 +109,41 @@ func (e *PluginError) Error() string {
 
 func (e *PluginError) Unwrap() error { return e.Err }
 
-// These are the values of record.Target.Failure, which classifies the error of a task.
-const (
-	FailedPlugin         = "plugin"
-	FailedConnection     = "connection"
-	FailedAuthentication = "authentication" // credentials, a host key or a certificate were rejected
-	FailedLocked         = "locked"         // the target is locked by another agent
-	FailedPlanRejected   = "plan-rejected"  // the saved plan is out of date
-	FailedInterrupted    = "interrupted"    // the run was canceled before the task started
-	FailedLedger         = "ledger"         // the ledger was unavailable
-	FailedData           = "data"           // a prune lacked the data to decide, so a dry run fails too
-	FailedOther          = operation.FailedOther
-)
-
-// isLedgerUnavailable reports whether err is a ledger error that is likely to be temporary.
-func isLedgerUnavailable(err error) bool {
-	return errors.Is(err, ledger.ErrUnavailable) || errors.Is(err, ledger.ErrBusy)
+// endingOf returns the ending of a task that has returned err and has run under ctx. If ctx has ended,
+// that is the cause, because a call that is canceled can fail in any way.
+func endingOf(ctx context.Context, err error, hasPlan bool) record.Ending {
+	if err == nil {
+		return record.Ending{}
+	}
+	switch cause := operation.CutShortBy(ctx); {
+	case cause == "" && ledger.IsTemporary(err):
+		return record.Ending{CutShortBy: record.ByLedger, Error: err.Error(), Failure: record.FailedLedger}
+	case cause == "":
+		return record.Ending{Error: err.Error(), Failure: failureKind(err)}
+	case hasPlan && cause != record.ByLedger: // what the task has found stays valid
+		return record.Ending{CutShortBy: cause}
+	case cause == record.BySignal:
+		return record.Ending{CutShortBy: cause, Error: "the run was interrupted before the task started", Failure: record.FailedInterrupted}
+	default:
+		return record.Ending{CutShortBy: cause, Error: context.Cause(ctx).Error(), Failure: record.FailedOther}
+	}
 }
 
-// failureKind returns the Failed constant that classifies an error.
-func failureKind(err error) string {
+func failureKind(err error) record.Failure {
 	switch {
-	case errors.Is(err, errInterrupted):
-		return FailedInterrupted
-	case isLedgerUnavailable(err):
-		return FailedLedger
+	case errors.Is(err, prune.ErrRangesUnknown):
+		return record.FailedData
 	case errors.As(err, new(*PluginError)):
-		return FailedPlugin
+		return record.FailedPlugin
 	case errors.Is(err, connect.ErrAuthentication):
-		return FailedAuthentication
+		return record.FailedAuthentication
 	case errors.As(err, new(*operation.ConnectionError)), errors.Is(err, connect.ErrUnreachable):
-		return FailedConnection
+		return record.FailedConnection
 	case errors.As(err, new(*ledger.LeaseHeldError)):
-		return FailedLocked
+		return record.FailedLocked
 	case errors.As(err, new(*planfile.RejectedError)):
-		return FailedPlanRejected
+		return record.FailedPlanRejected
 	default:
-		return FailedOther
+		return record.FailedOther
 	}
 }

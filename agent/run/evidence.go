@@ -78,12 +78,16 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 		if res.images != nil && (request.Images == nil || res.job.request.Round > 1) {
 			request.Images = res.images
 		}
-		if res.record.Failure == FailedConnection || res.record.Failure == FailedAuthentication {
+		if res.record.Failure.IsUnreachable() {
 			request.Unreachable = errors.New(res.record.Error)
 		}
 	}
 	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) {
 		own := byTarget[request.Target.Name]
+		ctx := ctx
+		if slices.ContainsFunc(own, result.hasCleanedUp) { // after a signal, the status would still show the full disk
+			ctx = operation.Finishing(ctx)
+		}
 		request.KeptLog = w.keptLogs(own)
 		if watch := w.watch(ctx, request); watch.Failures == 0 {
 			recordDisks(own, watch, true)
@@ -96,6 +100,11 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 			})
 		}
 	})
+}
+
+// hasCleanedUp reports whether the job has acted on the log, and has run to its end.
+func (res result) hasCleanedUp() bool {
+	return res.record.ReadBack != nil && res.record.CutShortBy == ""
 }
 
 // recordLateStop adds to the results that the queue manager has stopped since they observed it,

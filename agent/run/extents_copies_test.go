@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -61,7 +62,7 @@ func TestExtentsOfRecreatedQueueManagerAreArchivedAgain(t *testing.T) {
 	before := len(fixture.manifestsOf(105))
 	fixture.changeManager(func(m *fakemq.Manager) { m.ID = "QM1_2026-11-11_11.11.11" })
 	target := fixture.apply("fast-startup") // this is not a revert: the recovery points have not moved back
-	if applyOutcome(target) == Done && len(fixture.manifestsOf(105)) != before+1 {
+	if applyOutcome(target) == record.Done && len(fixture.manifestsOf(105)) != before+1 {
 		t.Errorf("extent 105 has %d copies, want one more than before: %s", len(fixture.manifestsOf(105)), allMessages(target))
 	}
 	fixture.checkActions(target, forExtents(100, 114, "archive N done", "delete N done"))

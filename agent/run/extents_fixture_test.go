@@ -388,7 +388,7 @@ func newArchivedExtentFixture(t *testing.T) *extentFixture {
 // managerWithOlderMediaPoint, whose newest extent is 120.
 func (s *extentFixture) checkRetained(target record.Target, first int, want string) {
 	s.t.Helper()
-	if !strings.Contains(allMessages(target), want) || applyOutcome(target) == Done {
+	if !strings.Contains(allMessages(target), want) || applyOutcome(target) == record.Done {
 		s.t.Errorf("messages do not contain %q: %s", want, allMessages(target))
 	}
 	if got := s.extentChecksums(first, 120); len(got) != 120-first+1 {

@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -89,7 +90,7 @@ func TestMarkArchivedContinuesAfterFailure(t *testing.T) {
 			t.Errorf("evidence %q does not mention the refusal", a.Evidence)
 		}
 	}
-	if applyOutcome(target) != Partial || slices.Contains(fixture.markedExtents(), 103) || len(fixture.markedExtents()) != 9 {
+	if applyOutcome(target) != record.Partial || slices.Contains(fixture.markedExtents(), 103) || len(fixture.markedExtents()) != 9 {
 		t.Errorf("%s, marked extents %v", applyOutcome(target), fixture.markedExtents())
 	}
 	fixture.hook.before, fixture.hook.after = nil, nil
@@ -120,7 +121,7 @@ func TestMarkArchivedNotAuthorised(t *testing.T) {
 	if got, want := extentOutcomes(target), forExtents(100, 109, "archive N done", "mark-archived N failed"); got != want {
 		t.Errorf("actions\n%s\nwant\n%s", got, want)
 	}
-	if applyOutcome(target) != Partial || !strings.Contains(allMessages(target), "AMQ8135E") || len(fixture.markedExtents()) != 0 {
+	if applyOutcome(target) != record.Partial || !strings.Contains(allMessages(target), "AMQ8135E") || len(fixture.markedExtents()) != 0 {
 		t.Errorf("messages %s; want a partial run with AMQ8135E and no marked extents", allMessages(target))
 	}
 	fixture.hook.before, fixture.hook.after = nil, nil
@@ -161,7 +162,7 @@ func TestMarkArchivedWithUnusableStore(t *testing.T) {
 			t.Errorf("%s %s is done", a.Kind, a.Object)
 		}
 	}
-	if len(fixture.markedExtents()) != 0 || len(fixture.extentNumbers()) != 13 || applyOutcome(target) == Done {
+	if len(fixture.markedExtents()) != 0 || len(fixture.extentNumbers()) != 13 || applyOutcome(target) == record.Done {
 		t.Errorf("marked extents %v, existing extents %v, findings %v", fixture.markedExtents(), fixture.extentNumbers(), target.Findings)
 	}
 }

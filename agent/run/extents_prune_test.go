@@ -12,6 +12,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/store"
@@ -101,7 +102,7 @@ func TestPruneKeepsRequiredRanges(t *testing.T) {
 	}
 	runs, err := fixture.ledger.Runs(t.Context(), ledger.Filter{Task: prune.Task})
 	// The ledger records only the three steps that deleted copies.
-	if err != nil || len(runs) != 3 || runs[0].Outcome != Done {
+	if err != nil || len(runs) != 3 || runs[0].Outcome != record.Done {
 		t.Errorf("prune runs in the ledger: %+v, error %v; want 3", runs, err)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
@@ -184,7 +185,7 @@ func TestExtentRestoreInterrupted(t *testing.T) {
 		t.Errorf("the temporary file still exists: %v", err)
 	}
 	rec, err := fixture.ledger.Run(t.Context(), crashedID)
-	if err != nil || rec.Run.Outcome != Interrupted {
+	if err != nil || rec.Run.Outcome != record.Interrupted {
 		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
 }

@@ -167,7 +167,7 @@ func newOneExtentFixture(t *testing.T, management string, hasCopy bool) *extentF
 // A check that could not run has not passed, whatever the kind of its error.
 func TestFailedCallIsNoSuccess(t *testing.T) {
 	testrun.Integration(t)
-	applies := func(s *extentFixture) bool { return applyOutcome(s.apply("fast-startup")) == Done }
+	applies := func(s *extentFixture) bool { return applyOutcome(s.apply("fast-startup")) == record.Done }
 	removes := func(s *extentFixture) bool {
 		return applies(s) || len(s.extentNumbers()) < 2 || len(s.manager().SetLogs) > 0
 	}
@@ -291,7 +291,7 @@ func TestLedgerFailsDuringApply(t *testing.T) {
 			opts := s.options(connect.Apply, "fast-startup")
 			opts.Machines = map[string]string{"QM1": "here"}
 			rec, err := Run(t.Context(), opts)
-			if err == nil && rec.Run.Outcome == Done || op == opOpen && len(s.extentNumbers()) < 2 {
+			if err == nil && rec.Run.Outcome == record.Done || op == opOpen && len(s.extentNumbers()) < 2 {
 				t.Errorf("%s fails from %s: outcome %s, extents %v", table, op, rec.Run.Outcome, s.extentNumbers())
 			}
 		}
@@ -350,7 +350,7 @@ func TestRetryForRoomReportsFailures(t *testing.T) {
 		facts := account.Task{Rounds: make([]account.Round, 1)}
 		results = append(results, result{job: j, facts: facts, shared: &targetState{}, lacksRoom: int64(i + 1)})
 	}
-	results[0].record = record.Target{Error: "earlier", Failure: FailedOther}
+	results[0].record = record.Target{Error: "earlier", Failure: record.FailedOther}
 	results = append(results, result{record: record.Target{Name: "QM2", ReadBack: &record.ReadBack{}, Totals: record.Totals{BytesFreed: 1}}})
 	r.retryForRoom(t.Context(), results)
 	for i, want := range []string{"earlier", "", "EOF", "EOF"} {
@@ -393,7 +393,7 @@ func TestUnobservedSegmentIsNotGone(t *testing.T) {
 	lease, err := env.LockTarget(t.Context(), "QM1", operation.ApplyTask, "saved")
 	s.must(err)
 	s.must(s.ledger.RecordIntent(t.Context(), lease.Lease, []sdk.Action{action}))
-	env.ReleaseLease(t.Context(), lease, Interrupted)
+	env.ReleaseLease(t.Context(), lease, record.Interrupted)
 	s.apply("saved")
 	if s.countOpenIntents() != 1 {
 		t.Error("an interrupted delete got an outcome")
@@ -510,7 +510,7 @@ func TestRecheckSurvivesTimeout(t *testing.T) {
 		return new(connect.Budget).Limit(faulty, mq.Target{})
 	}
 	rec, err := Recheck(t.Context(), fixture.options(connect.Plan, "conservative"), func(record.Record) bool { return true })
-	if err != nil || rec.Targets[0].Succeeded(true) {
+	if err != nil || rec.IsSuccess(rec.Targets[0]) {
 		t.Errorf("got %+v, %v; want a failed task", rec, err)
 	}
 }

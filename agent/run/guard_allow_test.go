@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -48,7 +49,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	if got := rec.Targets[0]; got.Failure != FailedPlanRejected || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
+	if got := rec.Targets[0]; got.Failure != record.FailedPlanRejected || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
 		t.Errorf("with another default: failure %s, error %s", got.Failure, got.Error)
 	}
 
@@ -61,7 +62,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
 	fixture.must(err)
-	if got := rec.Targets[0]; got.Failure != FailedPlanRejected || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
+	if got := rec.Targets[0]; got.Failure != record.FailedPlanRejected || !strings.Contains(got.Error, string(planfile.PolicyDiffers)) {
 		t.Errorf("failure %s, error %s", got.Failure, got.Error)
 	}
 	if after := fixture.receivers(); !slices.Equal(before, after) {
@@ -73,7 +74,7 @@ func TestSavedPlanCheckedAgainstAllowList(t *testing.T) {
 	opts.SavedPlan = &saved
 	rec, err = Run(t.Context(), opts)
 	fixture.must(err)
-	if rec.Run.Outcome != Done {
+	if rec.Run.Outcome != record.Done {
 		t.Errorf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

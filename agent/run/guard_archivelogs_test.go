@@ -9,6 +9,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/mq"
@@ -176,7 +177,7 @@ func TestGuardAllowsOneCopyPerRun(t *testing.T) {
 	fixture.editPlan = nil
 	rec := fixture.run(connect.Apply, "delete", "newest-backup")
 	got := countOutcomes(rec.Targets[0]) + countOutcomes(rec.Targets[1])
-	if removed := before - len(fixture.cataloguedLogs()); got != "[done:8][]" || rec.Run.Outcome != Done || removed != 4 {
+	if removed := before - len(fixture.cataloguedLogs()); got != "[done:8][]" || rec.Run.Outcome != record.Done || removed != 4 {
 		t.Errorf("outcomes %s and %d data sets removed, want the first task done, the second deferred and 4 removed", got, removed)
 	}
 }
@@ -220,7 +221,7 @@ func TestArchiveLogsNeedTheOptIn(t *testing.T) {
 	before := fixture.cataloguedLogs()
 	rec := fixture.run(connect.Apply, "report")
 	result := rec.Targets[1] // the policy's second task, "archives", handles the archive logs
-	if rec.Run.Outcome != Done || countOutcomes(result) != "[planned:8]" ||
+	if rec.Run.Outcome != record.Done || countOutcomes(result) != "[planned:8]" ||
 		!strings.Contains(findingText(result, finding.OptInRequired), "task report/archives does not allow delete-archive-logs") {
 		t.Errorf("run %s, outcomes %s, findings %v", rec.Run.Outcome, countOutcomes(result), result.Findings)
 	}

@@ -96,7 +96,7 @@ func TestExtentDeletesStopOnChange(t *testing.T) {
 					t.Errorf("deleted %v, want no delete after the change was observed", deleted)
 				}
 				isRequest := strings.HasPrefix(test.want, "was added") // stopping for it is no failure
-				if (applyOutcome(target) == Done) != isRequest || test.want != "" && !strings.Contains(allMessages(target), test.want) {
+				if (applyOutcome(target) == record.Done) != isRequest || test.want != "" && !strings.Contains(allMessages(target), test.want) {
 					t.Errorf("messages %s do not contain %q", allMessages(target), test.want)
 				}
 				for _, a := range target.Actions[len(deleted):] {
@@ -172,7 +172,7 @@ func TestChangedExtentIsRetained(t *testing.T) {
 				if got := fixture.extentChecksums(105, 130); len(got) != 26 {
 					t.Errorf("%d of the extents 105 to 130 remain, want all 26", len(got))
 				}
-				if applyOutcome(target) == Done {
+				if applyOutcome(target) == record.Done {
 					t.Errorf("the run succeeded, want it stopped; messages %s", allMessages(target))
 				}
 			})

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -35,12 +36,12 @@ func TestRevertedLedgerBlocksDeletion(t *testing.T) {
 	before := len(fixture.receivers())
 	for range 2 {
 		rec := fixture.run(connect.Apply, "unsaved")
-		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(fixture.receivers()) != before || rec.Run.Outcome != Partial {
+		if !hasFinding(rec.Targets[0], finding.LedgerBroken) || len(fixture.receivers()) != before || rec.Run.Outcome != record.Partial {
 			t.Errorf("outcome %s, findings %v; want partial with LedgerBroken and no deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 		}
 	}
 	fixture.must(fixture.ledger.Accept(t.Context(), "ann", "the hold is over"))
-	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != Done || len(fixture.receivers()) == before {
+	if rec := fixture.run(connect.Apply, "unsaved"); rec.Run.Outcome != record.Done || len(fixture.receivers()) == before {
 		t.Errorf("after the ledger was accepted: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 	fixture.must(fixture.ledger.Close())

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -200,7 +201,7 @@ func (s *extentFixture) checkBlocked(t *testing.T, policy string, plans []badExt
 						t.Errorf("mode %d: action %s is %s, want skipped", mode, a.ID, a.Outcome)
 					}
 				}
-				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: Partial}[mode]; rec.Run.Outcome != want || rec.Totals.Delete != 0 {
+				if want := map[connect.Mode]record.Outcome{connect.Plan: record.Planned, connect.Apply: record.Partial}[mode]; rec.Run.Outcome != want || rec.Totals.Delete != 0 {
 					t.Errorf("mode %d: outcome %s, totals %+v; want a blocked plan without deletes", mode, rec.Run.Outcome, rec.Totals)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -146,7 +147,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 						t.Errorf("mode %d: action %s is %s, want skipped", mode, a.ID, a.Outcome)
 					}
 				}
-				if want := map[connect.Mode]string{connect.Plan: Planned, connect.Apply: Partial}[mode]; rec.Run.Outcome != want {
+				if want := map[connect.Mode]record.Outcome{connect.Plan: record.Planned, connect.Apply: record.Partial}[mode]; rec.Run.Outcome != want {
 					t.Errorf("mode %d: outcome %s, want %s", mode, rec.Run.Outcome, want)
 				}
 				if rec.Totals.Delete != 0 {
@@ -160,7 +161,7 @@ func TestHostilePluginIsBlocked(t *testing.T) {
 	}
 	// The guard permits a legitimate plan.
 	fixture.plugin = hostilePlugin{corrupt: func(context.Context, *sdk.Plan, mq.Querier) {}}
-	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
+	if rec := fixture.run(connect.Apply, "conservative"); rec.Run.Outcome != record.Done || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("legitimate plan: outcome %s, findings %v; want applied with deletes", rec.Run.Outcome, rec.Targets[0].Findings)
 	}
 }

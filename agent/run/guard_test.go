@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -70,7 +71,7 @@ func TestOtherPoliciesConstrainDeletes(t *testing.T) {
 	before := len(fixture.receivers())
 	rec := fixture.run(connect.Apply, "aggressive")
 	result := rec.Targets[0]
-	if deleted := before - len(fixture.receivers()); deleted != dryRun.Totals.Delete || rec.Run.Outcome != Done {
+	if deleted := before - len(fixture.receivers()); deleted != dryRun.Totals.Delete || rec.Run.Outcome != record.Done {
 		t.Errorf("outcome %s with %d deletes, want done with %d; findings: %v", rec.Run.Outcome, deleted, dryRun.Totals.Delete, result.Findings)
 	}
 	if !finding.Has(result.Findings, finding.OtherPolicyKeeps) {

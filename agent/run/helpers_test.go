@@ -62,7 +62,7 @@ func hashTree(t *testing.T, dir string) string {
 }
 
 // applyOutcome returns the outcome of a task in an apply.
-func applyOutcome(t record.Target) string { return taskOutcome(t, false /* isDryRun */) }
+func applyOutcome(t record.Target) record.Outcome { return t.Outcome(false) }
 
 func hasFinding(t record.Target, code finding.Code) bool {
 	return slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == code })

@@ -136,7 +136,7 @@ func (s *journalFixture) leaveUnfinishedRestore() string {
 	s.must(err)
 	rec, err := s.ledger.Run(s.t.Context(), runs[0].ID)
 	s.must(err)
-	rec.Run.ID, rec.Run.Outcome, rec.Run.Finished = "crashed", ledger.Unfinished, ""
+	rec.Run.ID, rec.Run.Outcome, rec.Run.Finished = "crashed", record.Unfinished, ""
 	for i := range rec.Targets[0].Actions {
 		action := &rec.Targets[0].Actions[i]
 		action.Outcome, action.Evidence = sdk.Planned, ""
@@ -169,7 +169,7 @@ func TestRestoreCleansUpAfterCrash(t *testing.T) {
 		t.Fatalf("results %+v, error %v", results, err)
 	}
 	rec, err := fixture.ledger.Run(t.Context(), crashedID)
-	if err != nil || rec.Run.Outcome != Interrupted || rec.Targets[0].Actions[0].Outcome != sdk.Unknown {
+	if err != nil || rec.Run.Outcome != record.Interrupted || rec.Targets[0].Actions[0].Outcome != sdk.Unknown {
 		t.Errorf("run %+v, error %v", rec.Run, err)
 	}
 	files, err := filepath.Glob(filepath.Join(fixture.dir, "systems", "*", "QSYS.LIB", "MQVAULT.LIB", "*.SAVF"))
@@ -224,7 +224,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	// hold.
 	fixture.runCommands(changeReceiver)
 	first := fixture.run(connect.Apply, "aggressive")
-	if len(fixture.holds()) != 0 || len(fixture.receivers()) != 1 || first.Run.Outcome != Done {
+	if len(fixture.holds()) != 0 || len(fixture.receivers()) != 1 || first.Run.Outcome != record.Done {
 		t.Fatalf("run after the start: outcome %s, receivers %v, holds %v; want one receiver and no holds", first.Run.Outcome, fixture.receivers(), fixture.holds())
 	}
 	results, err := fixture.restoreRequired(connect.Apply)
@@ -234,7 +234,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	before := fixture.receivers()
 	run := fixture.run(connect.Apply, "aggressive")
 	target := run.Targets[0]
-	if run.Run.Outcome != Done || len(target.Actions) != 0 || !slices.Equal(fixture.receivers(), before) {
+	if run.Run.Outcome != record.Done || len(target.Actions) != 0 || !slices.Equal(fixture.receivers(), before) {
 		t.Fatalf("outcome %s, findings %v\n%s", run.Run.Outcome, target.Findings, formatActions(target))
 	}
 	wantHeld := len(before) - 1 // all but the attached receiver
@@ -246,7 +246,7 @@ func TestRestoredReceiversAreHeldUntilStart(t *testing.T) {
 	}
 	fixture.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver)
 	next := fixture.run(connect.Apply, "aggressive")
-	if next.Run.Outcome != Done || len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
+	if next.Run.Outcome != record.Done || len(fixture.receivers()) != 1 || len(fixture.holds()) != 0 {
 		t.Errorf("run after the second start: outcome %s, receivers %v, holds %v; want one receiver and no holds", next.Run.Outcome, fixture.receivers(), fixture.holds())
 	}
 	fixture.crashAndRestore()
@@ -296,7 +296,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 				if !hasFinding(target, finding.SegmentMissing) || worst != finding.Critical || len(target.Actions) != 0 {
 					t.Errorf("findings %v, want a critical ReceiverLost and no actions:\n%s", target.Findings, formatActions(target))
 				}
-				if mode == connect.Apply && run.Run.Outcome != Partial {
+				if mode == connect.Apply && run.Run.Outcome != record.Partial {
 					t.Errorf("outcome %s, want partial", run.Run.Outcome)
 				}
 				if target.Recovery.Readiness.Restart.State != "impossible" || target.Recovery.Readiness.Restart.Missing == 0 {
@@ -310,7 +310,7 @@ func TestLostCopyBlocksDeletion(t *testing.T) {
 			if n := fixture.countDamagedCopies(); n != 0 {
 				t.Errorf("%d copies are still damaged", n)
 			}
-			if run := fixture.run(connect.Apply, "aggressive"); run.Run.Outcome != Done || len(fixture.receivers()) != 1 {
+			if run := fixture.run(connect.Apply, "aggressive"); run.Run.Outcome != record.Done || len(fixture.receivers()) != 1 {
 				t.Errorf("run after the repair: outcome %s, findings %v; want applied with deletes", run.Run.Outcome, run.Targets[0].Findings)
 			}
 			fixture.crashAndRestore()

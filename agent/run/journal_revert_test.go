@@ -11,6 +11,7 @@ import (
 	gocmp "github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -128,7 +129,7 @@ func TestRevertedJournal(t *testing.T) {
 			fixture.advanceHours(14)
 			fixture.runCommands(test.before...)
 			fixture.run(connect.Plan, "aggressive") // the first run on a target must be a dry run
-			if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done || len(fixture.receivers()) != 1 {
+			if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != record.Done || len(fixture.receivers()) != 1 {
 				t.Fatalf("outcome %s, findings %v", rec.Run.Outcome, rec.Targets[0].Findings)
 			}
 			storedBefore := fixture.storedNames()
@@ -168,7 +169,7 @@ func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.runCommands(changeReceiver)
 	before := s.receivers()
 	rec := s.run(connect.Apply, "aggressive")
-	if rec.Run.Outcome != Done || len(s.receivers()) != 1 {
+	if rec.Run.Outcome != record.Done || len(s.receivers()) != 1 {
 		s.t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, rec.Targets[0].Findings, formatActions(rec.Targets[0]))
 	}
 	stored, duplicates := s.storedNames(), 0
@@ -183,7 +184,7 @@ func (s *journalFixture) checkRecoveryAfterRevert(storedBefore []string) {
 	s.checkRecovery()
 	s.advanceHours(11)
 	s.runCommands("ENDMQM MQMNAME(ORDERS) OPTION(*IMMED)", "STRMQM MQMNAME(ORDERS)", changeReceiver, changeReceiver)
-	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done || len(s.receivers()) != 1 {
+	if rec := s.run(connect.Apply, "aggressive"); rec.Run.Outcome != record.Done || len(s.receivers()) != 1 {
 		s.t.Fatalf("run after the recovery: outcome %s, findings %v\n%s", rec.Run.Outcome, rec.Targets[0].Findings, formatActions(rec.Targets[0]))
 	}
 	s.checkRecovery()
@@ -207,7 +208,7 @@ func TestClockSetBackAfterArchiving(t *testing.T) {
 	fixture := newJournalFixture(t, 12)
 	fixture.runCommands(changeReceiver)
 	fixture.run(connect.Plan, "aggressive")
-	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != Done {
+	if rec := fixture.run(connect.Apply, "aggressive"); rec.Run.Outcome != record.Done {
 		t.Fatalf("the first apply did not succeed: findings %v", rec.Targets[0].Findings)
 	}
 	fixture.withOpenEstate(func(e *sim.Estate) {

@@ -36,14 +36,14 @@ func TestCanceledRunEndsAfterCurrentAction(t *testing.T) {
 		return faulty
 	}
 	rec, err := Run(ctx, fixture.options(connect.Apply, "unsaved"))
-	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != Interrupted {
+	if !errors.Is(err, context.Canceled) || rec.Run.Outcome != record.Interrupted {
 		t.Errorf("error %v, outcome %s", err, rec.Run.Outcome)
 	}
 	if got := actionOutcomes(rec); !strings.HasPrefix(got, "done done done skipped") || strings.HasSuffix(got, "done") {
 		t.Errorf("outcomes %s, want three done and the rest skipped", got)
 	}
 	saved, err := fixture.ledger.Run(t.Context(), rec.Run.ID)
-	if err != nil || saved.Run.Outcome != Interrupted || actionOutcomes(saved) != actionOutcomes(rec) {
+	if err != nil || saved.Run.Outcome != record.Interrupted || actionOutcomes(saved) != actionOutcomes(rec) {
 		t.Errorf("the ledger has outcome %s (error %v), want the interrupted run", saved.Run.Outcome, err)
 	}
 	if open, err := fixture.ledger.OpenIntents(t.Context(), "ORDERS"); err != nil || len(open) > 0 {
@@ -104,14 +104,14 @@ func TestLockedTaskOrTargetIsSkipped(t *testing.T) {
 		if len(fixture.receivers()) != before {
 			t.Errorf("%s: something was deleted", task)
 		}
-		if len(rec.Targets) > 0 || len(rec.Run.Skipped) != 1 || rec.Run.Outcome != Skipped || rec.Run.Skipped[0].Until == "" {
+		if len(rec.Targets) > 0 || len(rec.Run.Skipped) != 1 || rec.Run.Outcome != record.NotRun || rec.Run.Skipped[0].Until == "" {
 			t.Errorf("lease on %s: run %+v, want it skipped", task, rec.Run)
 		}
 		fixture.must(lease.Release(t.Context(), "done"))
 	}
 	opts := fixture.options(connect.Apply, "unsaved")
 	opts.Key = "2026-06-02T02:00"
-	if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != Done {
+	if rec, err := Run(t.Context(), opts); err != nil || rec.Run.Outcome != record.Done {
 		t.Errorf("outcome %s, error %v", rec.Run.Outcome, err)
 	}
 	opts = fixture.options(connect.Apply, "unsaved")
@@ -143,7 +143,7 @@ func TestInterruptedScheduledRunCanBeRetried(t *testing.T) {
 		opts.Key = "2026-06-02T02:00"
 		rec, err := Run(t.Context(), opts)
 		wasSkipped := len(rec.Run.Skipped) > 0
-		if err != nil || wasSkipped != alreadyRun || !alreadyRun && (rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0) {
+		if err != nil || wasSkipped != alreadyRun || !alreadyRun && (rec.Run.Outcome != record.Done || rec.Targets[0].ReadBack.Deleted == 0) {
 			t.Errorf("run %+v, error %v", rec.Run, err)
 		}
 	}
@@ -159,11 +159,11 @@ func TestTaskInterruptedBeforeStart(t *testing.T) {
 		t.Error("a failed query counts as an earlier run")
 	}
 	got := r.finish(ctx, r.runJob(ctx, r.newResult(r.jobs()[0]), &targetState{})).record
-	if got.Error != errInterrupted.Error() || got.Failure != FailedInterrupted {
-		t.Errorf("error %q of kind %q, want %q", got.Error, got.Failure, errInterrupted)
+	if strings.Contains(got.Error, got.Name) || !got.IsUnstarted() {
+		t.Errorf("got the error %q, cut short by %q", got.Error, got.CutShortBy)
 	}
-	if outcome := RecordedOutcome(record.Record{}, got); outcome != Interrupted {
-		t.Errorf("outcome %s, want %s", outcome, Interrupted)
+	if outcome := applyOutcome(got); outcome != record.Interrupted {
+		t.Errorf("outcome %s, want %s", outcome, record.Interrupted)
 	}
 }
 
@@ -186,7 +186,7 @@ func TestSkippedScheduledRunCanBeRetried(t *testing.T) {
 		t.Errorf("reading the skipped run: got %v, want that it is not in the history", err)
 	}
 	fixture.must(lease.Release(t.Context(), "done"))
-	if rec := runScheduled(); rec.Run.Outcome != Done || rec.Targets[0].ReadBack.Deleted == 0 {
+	if rec := runScheduled(); rec.Run.Outcome != record.Done || rec.Targets[0].ReadBack.Deleted == 0 {
 		t.Errorf("after the lease was released: run %+v, want applied with deletes", rec.Run)
 	}
 	if rec := runScheduled(); len(rec.Run.Skipped) != 1 || !rec.Run.Skipped[0].AlreadyRun {
@@ -217,7 +217,7 @@ func TestLeaseIsRenewed(t *testing.T) {
 			return faulty
 		}
 		rec := fixture.run(connect.Apply, "unsaved")
-		if rec.Run.Outcome != Done || removed < 3 || rec.Targets[0].ReadBack.Deleted != removed {
+		if rec.Run.Outcome != record.Done || removed < 3 || rec.Targets[0].ReadBack.Deleted != removed {
 			t.Errorf("%s, %d deleted: %v", rec.Run.Outcome, removed, rec.Targets[0].Findings)
 		}
 		fixture.wrapDialer = nil
@@ -362,7 +362,7 @@ func TestClockChangeBetweenRuns(t *testing.T) {
 				rec, err = Run(t.Context(), fixture.options(connect.Apply, "unsaved"))
 				fixture.must(err)
 			}
-			if rec.Run.Outcome != Done || !slices.Equal(fixture.receivers(), before[len(planned.Targets[0].Actions):]) {
+			if rec.Run.Outcome != record.Done || !slices.Equal(fixture.receivers(), before[len(planned.Targets[0].Actions):]) {
 				t.Errorf("%s: %v are left of %v", rec.Run.Outcome, fixture.receivers(), before)
 			}
 		})
@@ -404,7 +404,7 @@ func TestClockJumpsWhileDeleting(t *testing.T) {
 			}
 			deleted := len(before) - len(fixture.receivers())
 			switch {
-			case test.deleted == allPlanned && (rec.Run.Outcome != Done || deleted == 0):
+			case test.deleted == allPlanned && (rec.Run.Outcome != record.Done || deleted == 0):
 				t.Errorf("outcome %s, %d deleted, actions %s; want all planned deletes", rec.Run.Outcome, deleted, actionOutcomes(rec))
 			case test.deleted != allPlanned && deleted != test.deleted:
 				t.Errorf("%d deleted, want %d; actions %s", deleted, test.deleted, actionOutcomes(rec))

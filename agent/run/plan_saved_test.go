@@ -50,7 +50,7 @@ func TestSavedPlanRunsOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	target := rec.Targets[0]
-	if rec.Run.Outcome != Done || rec.Run.Plan != saved.ID || len(target.Actions) != len(saved.Tasks[0].Actions) {
+	if rec.Run.Outcome != record.Done || rec.Run.Plan != saved.ID || len(target.Actions) != len(saved.Tasks[0].Actions) {
 		t.Errorf("%s: %d actions of %d, %v %s", rec.Run.Outcome, len(target.Actions), len(saved.Tasks[0].Actions), target.Findings, target.Error)
 	}
 	if after := fixture.receivers(); strings.Join(after, " ") != strings.Join(before[len(saved.Tasks[0].Actions):], " ") {
@@ -171,7 +171,7 @@ func TestSavedPlanHasOneRound(t *testing.T) {
 	rec, err := fixture.runSaved(connect.Apply, "unsaved", saved)
 	fixture.must(err)
 	// One request checks that the command still fits, and one shows its effect.
-	if rec.Run.Outcome != Done || len(*plugin.requests) != 2 || len(rec.Targets[0].Actions) != len(saved.Tasks[0].Actions) {
+	if rec.Run.Outcome != record.Done || len(*plugin.requests) != 2 || len(rec.Targets[0].Actions) != len(saved.Tasks[0].Actions) {
 		t.Errorf("%s, planned %d times, %d actions of %d", rec.Run.Outcome, len(*plugin.requests), len(rec.Targets[0].Actions), len(saved.Tasks[0].Actions))
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -51,7 +52,7 @@ func TestExternalStore(t *testing.T) {
 	rec, err := Run(t.Context(), withExternalStore(fixture.options(connect.Apply, "fast-startup")))
 	fixture.must(err)
 	target := rec.Targets[0]
-	if rec.Run.Outcome != Done || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Defer == 0 || len(fixture.receivers()) != len(before) {
+	if rec.Run.Outcome != record.Done || len(target.Actions) > 0 || !hasFinding(target, finding.NotSaved) || rec.Totals.Defer == 0 || len(fixture.receivers()) != len(before) {
 		t.Fatalf("outcome %s, findings %v\n%s", rec.Run.Outcome, target.Findings, formatActions(target))
 	}
 	if got := target.Recovery.Readiness.MediaRecovery.State; got != "immediate" {
@@ -61,7 +62,7 @@ func TestExternalStore(t *testing.T) {
 	fixture.runCommands("CRTSAVF FILE(QGPL/SITE)", "SAVOBJ OBJ("+strings.Join(before[:2], " ")+") LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(QGPL/SITE)")
 	rec, err = Run(t.Context(), withExternalStore(fixture.options(connect.Apply, "fast-startup")))
 	fixture.must(err)
-	if got := formatActions(rec.Targets[0]); rec.Run.Outcome != Done || got != "delete "+before[0]+" done\ndelete "+before[1]+" done\n" {
+	if got := formatActions(rec.Targets[0]); rec.Run.Outcome != record.Done || got != "delete "+before[0]+" done\ndelete "+before[1]+" done\n" {
 		t.Errorf("outcome %s, want applied with the two saved receivers deleted:\n%s", rec.Run.Outcome, got)
 	}
 }

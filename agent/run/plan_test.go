@@ -282,7 +282,7 @@ func TestPluginIsRestartedOnce(t *testing.T) {
 			if int(starter.starts.Load()) != test.wantStarts || failed != test.wantFailed {
 				t.Errorf("%d starts, %d failed; want %d and %d", starter.starts.Load(), failed, test.wantStarts, test.wantFailed)
 			}
-			if want := map[bool]string{true: "failed", false: "planned"}[failed > 0]; rec.Run.Outcome != want {
+			if want := map[bool]record.Outcome{true: "failed", false: "planned"}[failed > 0]; rec.Run.Outcome != want {
 				t.Errorf("outcome %s, want %s", rec.Run.Outcome, want)
 			}
 		})
@@ -369,7 +369,7 @@ func TestParallelPlanningMatchesSequential(t *testing.T) {
 		opts := fixture.options(connect.Plan, "many")
 		opts.ID, opts.Plugins, opts.Sequential = fmt.Sprint("run-", i), inProcessStarter{}, i == 0
 		rec, err := Run(t.Context(), opts)
-		if err != nil || rec.Run.Outcome != Planned || len(rec.Targets) != 6 {
+		if err != nil || rec.Run.Outcome != record.Planned || len(rec.Targets) != 6 {
 			t.Fatalf("outcome %s, error %v: %q", rec.Run.Outcome, err, resultsByPlugin(rec))
 		}
 		targets[i] = rec.Targets

@@ -58,7 +58,7 @@ func (r *runner) runUnlessStopped(ctx context.Context, jobs []job) []result {
 	ends := r.stoppedAsPlanned(ctx, target)
 	if end, isStopped := ends[""]; isStopped {
 		for _, j := range jobs {
-			results = append(results, r.stoppedResult(j, end))
+			results = append(results, r.stoppedResult(ctx, j, end))
 		}
 		return results
 	}
@@ -69,7 +69,7 @@ func (r *runner) runUnlessStopped(ctx context.Context, jobs []job) []result {
 	end, isStopped := ends[""]
 	for i, res := range results {
 		if isStopped && !Attempted(record.Record{Targets: []record.Target{res.record}}) {
-			results[i] = r.stoppedResult(res.job, end)
+			results[i] = r.stoppedResult(ctx, res.job, end)
 			continue
 		}
 		for n, f := range res.record.Findings {
@@ -81,9 +81,9 @@ func (r *runner) runUnlessStopped(ctx context.Context, jobs []job) []result {
 	return results
 }
 
-func (r *runner) stoppedResult(j job, end time.Time) result {
+func (r *runner) stoppedResult(ctx context.Context, j job, end time.Time) result {
 	if j.pluginErr != nil {
-		return r.failedResult(j, j.pluginErr)
+		return r.failedResult(ctx, j, j.pluginErr)
 	}
 	res := result{job: j, record: r.newTargetRecord(j)}
 	res.record.ReportsRecovery = res.record.ReportsOnRecovery() // before NoLog hides that

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/pluginhost"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
@@ -228,7 +229,7 @@ func TestHostilePluginProcessIsBlocked(t *testing.T) {
 			fixture.must(err)
 			target := rec.Targets[0]
 			// Either the plugin's call fails, or the plan is blocked with the expected finding.
-			if len(target.Findings) == 0 && target.Failure != FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != bad.code {
+			if len(target.Findings) == 0 && target.Failure != record.FailedPlugin || len(target.Findings) > 0 && target.Findings[0].Code != bad.code {
 				t.Errorf("%s: %s: findings %v", bad.name, target.Error, target.Findings)
 			}
 			for _, a := range target.Actions {
@@ -296,7 +297,7 @@ func TestFailingPluginIsNotRestarted(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if target := rec.Targets[0]; target.Failure != FailedPlugin || !strings.Contains(target.Error, want) || starter.starts.Load() != 1 {
+		if target := rec.Targets[0]; target.Failure != record.FailedPlugin || !strings.Contains(target.Error, want) || starter.starts.Load() != 1 {
 			t.Errorf("plugin that %s: %d starts, failure %s, error %s; want one start and a plugin failure", behaviour, starter.starts.Load(), target.Failure, target.Error)
 		}
 	}

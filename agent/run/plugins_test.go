@@ -105,7 +105,7 @@ func resultsByPlugin(rec record.Record) map[string][]string {
 	for _, t := range rec.Targets {
 		result := "planned"
 		if t.Error != "" {
-			result = t.Failure + ": " + t.Error
+			result = string(t.Failure) + ": " + t.Error
 		}
 		results[t.Plugin] = append(results[t.Plugin], result)
 	}
@@ -118,7 +118,7 @@ func TestStartFailureAffectsOnlyOwnTasks(t *testing.T) {
 	opts := transcriptOptions(t, policyWithPlugins("a", "b", "c", "d"), newFakeStarter())
 	opts.Plugins = starter
 	rec, err := Plan(t.Context(), opts)
-	if err != nil || starter.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != Failed {
+	if err != nil || starter.running.Load() != 0 || len(rec.Run.Plugins) != 2 || rec.Run.Outcome != record.Failed {
 		t.Fatalf("error %v, %d left running, plugins %v, outcome %s", err, starter.running.Load(), rec.Run.Plugins, rec.Run.Outcome)
 	}
 	results := resultsByPlugin(rec)

@@ -87,7 +87,7 @@ func (r *runner) withPreview(ctx context.Context, res result, followsMove bool, 
 		snap, err := r.snapshotWithPromises(ctx, res.job, cache.View()) // from the plugin's responses
 		if err != nil {
 			res = r.newResult(res.job)
-			res.fail(replaceCancellation(ctx, err))
+			res.end(ctx, err)
 			return res
 		}
 		plan.snapshot = snap

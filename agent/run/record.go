@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/core/finding"
@@ -21,14 +20,13 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 		modeName = "apply"
 	}
 	return record.Record{Schema: record.Schema, DryRun: mode != connect.Apply, Targets: []record.Target{}, Run: record.Run{
-		ID: r.ID, Mode: modeName, Host: r.Host, User: r.User, Started: r.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		ID: r.ID, Mode: modeName, Host: r.Host, User: r.User, Started: r.Now().Format(time.RFC3339), Outcome: record.Unfinished,
 		Simulated: r.Simulated, Transcripts: r.Transcripts, Key: r.Key, Late: r.Late, Trigger: r.Trigger, Plugins: []record.Plugin{},
 	}}
 }
 
 // finishRunRecord completes a record with the results, the plugins, the end time, the totals and the
-// outcome. The outcome of a canceled run is Interrupted, unless the run did nothing
-// because another agent had locked its tasks.
+// outcome.
 func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, results []result) {
 	rec.Targets = make([]record.Target, len(results))
 	r.completeRemedies(ctx, results)
@@ -39,17 +37,7 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 	rec.SumTotals()
 	rec.Run.Plugins = r.pluginRecords(results)
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
-	bestFirst := []string{Skipped, Planned, Done, Partial, Failed}
-	rec.Run.Outcome = Skipped
-	for _, t := range rec.Targets {
-		if outcome := taskOutcome(t, rec.IsDryRun(t)); slices.Index(bestFirst, outcome) > slices.Index(bestFirst, rec.Run.Outcome) {
-			rec.Run.Outcome = outcome
-		}
-	}
-	wasLocked := rec.Run.Outcome == Skipped && slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun })
-	if ctx.Err() != nil && !wasLocked {
-		rec.Run.Outcome = Interrupted
-	}
+	rec.Conclude()
 }
 
 // unknownStores returns the value of record.Target.UnknownStores.
@@ -62,31 +50,6 @@ func (r *runner) unknownStores(ctx context.Context, target string) []string {
 		_, isConfigured := r.Stores[name]
 		return isConfigured
 	})
-}
-
-// RecordedOutcome returns the outcome of t, which is one of the tasks in rec.
-func RecordedOutcome(rec record.Record, t record.Target) string {
-	outcome := taskOutcome(t, rec.IsDryRun(t))
-	switch {
-	case rec.Run.Outcome == ledger.Unfinished: // the record lists the tasks without results
-		return ledger.Unfinished
-	case t.Failure == FailedInterrupted, rec.Run.Outcome == Interrupted && outcome == Partial:
-		return Interrupted
-	}
-	return outcome
-}
-
-// taskOutcome returns the outcome of one task on one target.
-func taskOutcome(t record.Target, isDryRun bool) string {
-	switch {
-	case t.Error != "":
-		return Failed
-	case isDryRun:
-		return Planned
-	case t.Succeeded(isDryRun):
-		return Done
-	}
-	return Partial
 }
 
 // newTargetRecord returns the record of a job that has not been planned yet.

@@ -34,6 +34,7 @@ type result struct {
 	lacksRoom   int64             // the bytes that a step of the last plan of an apply needs, if it did not fit
 	shared      *targetState      // set in an apply
 	hadLease    bool              // the job has had the lease on its target, and so was no dry run
+	lostLease   bool              // that lease has expired while the job had work left
 	copiesRead  bool              // a dry run has read all needed copies
 	released    *record.Released  // see releaseEarly
 	lockedUntil time.Time         // when the lease of another run on the target expires
@@ -81,17 +82,14 @@ func (res *result) noteKeptLog(plan sdk.Plan) {
 // runJob is runTask with the error as one of the facts.
 func (r *runner) runJob(ctx context.Context, res result, shared *targetState) result {
 	err := r.runTask(ctx, &res, shared)
-	stop, isStop := errors.AsType[*guard.StopError](err)
-	switch {
-	case err == nil:
-	case isStop:
+	if stop, isStop := errors.AsType[*guard.StopError](err); isStop {
 		res.addFindings(stop.Finding)
-	case len(res.facts.Rounds) == 0:
-		res.fail(replaceCancellation(ctx, err))
-	case operation.IsLeaseLost(ctx):
-		res.addFindings(finding.ForTarget(res.job.target.Name, finding.RunStopped, "%v", context.Cause(ctx)))
-	case ctx.Err() == nil: // otherwise the whole run counts as interrupted
-		res.fail(err)
+		res.facts.CutShortBy = operation.CutShortBy(ctx)
+	} else {
+		res.end(ctx, err)
+	}
+	if res.lostLease {
+		res.facts.CutShortBy = record.ByLedger
 	}
 	return res
 }
@@ -101,9 +99,9 @@ func (res *result) addFindings(findings ...finding.Finding) {
 	res.facts.Findings = slices.Concat(res.facts.Findings, findings)
 }
 
-func (res *result) fail(err error) {
-	res.facts.Error = err.Error()
-	res.facts.Failure = failureKind(err)
+// end records how the job has ended. err is nil if it has run to its end.
+func (res *result) end(ctx context.Context, err error) {
+	res.facts.Ending = endingOf(ctx, err, len(res.facts.Rounds) > 0)
 	if held, ok := errors.AsType[*ledger.LeaseHeldError](err); ok {
 		res.lockedUntil = held.Until
 	}
@@ -120,9 +118,9 @@ func (r *runner) finish(ctx context.Context, res result) result {
 }
 
 // failedResult returns the finished result of a job that could not be planned.
-func (r *runner) failedResult(j job, err error) result {
+func (r *runner) failedResult(ctx context.Context, j job, err error) result {
 	res := r.newResult(j)
-	res.fail(err)
+	res.end(ctx, err)
 	res.record = account.Build(res.facts)
 	return res
 }

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -14,17 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/policies"
-)
-
-// These are the outcomes of a run, and of a task on a target. Package operation describes
-// them.
-const (
-	Planned     = operation.Planned
-	Done        = operation.Done
-	Partial     = operation.Partial
-	Failed      = operation.Failed
-	Interrupted = operation.Interrupted
-	Skipped     = operation.Skipped
 )
 
 // runner is one run. The state of its targets and jobs is not here, but passed from step to step.
@@ -115,8 +105,8 @@ func (r *runner) plan(ctx context.Context) (record.Record, []result, error) {
 //
 // The error is [ErrNoConstraints], [ErrNoTarget], [operation.ErrNoLedger], a
 // [*ConfigError], a [*planfile.RejectedError] or a ledger error, such as
-// [ledger.ErrPlanConsumed] for a saved plan that was already applied. With the context's error,
-// the record shows what was done so far. If no plugin is usable, the error joins one
+// [ledger.ErrPlanConsumed] for a saved plan that was already applied. It is the context's error
+// if that has cut a task short, and the record then shows what was done so far. If no plugin is usable, the error joins one
 // [*PluginError] per plugin.
 func Run(ctx context.Context, opts Options) (record.Record, error) {
 	if opts.Ledger == nil {
@@ -151,8 +141,8 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	}
 	if err != nil {
 		for _, j := range jobs {
-			r.ReleaseLease(ctx, j.targetLease, Interrupted)
-			r.ReleaseLease(ctx, j.lease, Interrupted)
+			r.AbandonLease(ctx, j.targetLease)
+			r.AbandonLease(ctx, j.lease)
 		}
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
@@ -162,7 +152,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	usedBefore := w.diskUseBeforeApply(ctx, jobs)
 	results := r.runJobs(ctx, jobs)
 	for _, j := range jobs {
-		r.ReleaseLease(ctx, j.targetLease, Done) // if the job has ended before it needed the lease
+		r.ReleaseLease(ctx, j.targetLease, record.Done) // if the job has ended before it needed the lease
 	}
 	for i, used := range usedBefore {
 		results[i].record.UsedBefore = used
@@ -172,12 +162,15 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	results, locked := r.skipLockedTargets(ctx, results)
 	rec.Run.Skipped = append(rec.Run.Skipped, locked...)
 	err = r.endRun(ctx, &rec, results)
-	r.releaseJobs(ctx, rec, results, err)
+	willRetry := r.WillRetry && Retryable(rec, nil)
+	for i, res := range results {
+		ReleaseTask(ctx, r.Env, res.job.lease, rec, rec.Targets[i], willRetry || res.job.pluginErr != nil)
+	}
 	if err != nil {
 		return rec, err
 	}
-	if err := ctx.Err(); err != nil {
-		return rec, err
+	if ctx.Err() != nil && slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.CutShortBy != "" }) {
+		return rec, ctx.Err()
 	}
 	if err := errIfNoUsablePlugin(jobsOf(results)); err != nil {
 		return rec, err
@@ -215,8 +208,6 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 			res.record.Findings = append(res.record.Findings, f)
 			results[i].record = r.earlier.WarnOfLastingFindings(ctx, res.record, !rec.IsDryRun(res.record))
 		}
-		lostAccess := res.record.Failure == FailedLedger || res.shared != nil && res.shared.leaseExpired
-		results[i].record.Abandoned = r.Key != "" && lostAccess && !res.record.Succeeded(rec.IsDryRun(res.record))
 	}
 	var endings []ledger.EndedEntry
 	for _, target := range r.Targets {
@@ -230,22 +221,14 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 	return nil
 }
 
-// releaseJobs releases the lease of each job with its outcome. recordErr is the error of endRun.
-func (r *runner) releaseJobs(ctx context.Context, rec record.Record, results []result, recordErr error) {
-	willRetry := r.WillRetry && Retryable(rec, nil)
-	for i, res := range results {
-		t := rec.Targets[i]
-		outcome := Failed
-		if recordErr == nil {
-			outcome = taskOutcome(t, rec.IsDryRun(t))
-		}
-		succeeded := outcome == Done || outcome == Planned
-		cutShort := ctx.Err() != nil || t.Abandoned || r.Key != "" && isLedgerUnavailable(recordErr)
-		if cutShort && !succeeded || res.job.pluginErr != nil || willRetry {
-			outcome = Interrupted // lets the scheduled run be claimed again
-		}
-		r.ReleaseLease(ctx, res.job.lease, outcome)
+// ReleaseTask releases the lease of t, which is one of the tasks of the finished run rec. The scheduled run
+// can be claimed again if t is abandoned, or if willRetry is set.
+func ReleaseTask(ctx context.Context, env operation.Env, lease *operation.Lease, rec record.Record, t record.Target, willRetry bool) {
+	if t.Abandoned || willRetry {
+		env.AbandonLease(ctx, lease)
+		return
 	}
+	env.ReleaseLease(ctx, lease, rec.OutcomeOf(t))
 }
 
 func jobsOf(results []result) []job {
@@ -272,16 +255,12 @@ func FinishRun(ctx context.Context, env operation.Env, rec *record.Record, lease
 	case errors.As(err, new(*ledger.IntegrityError)): // the run was recorded
 		env.Log.Error("the ledger failed verification; run mqhk history verify for details", "err", err)
 		return nil
-	case isLedgerUnavailable(err):
+	case ledger.IsTemporary(err):
 		return fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	default:
 		return fmt.Errorf("recording the run: %w", err)
 	}
 }
-
-// TriggeredName returns the name under which the triggered runs of a task are claimed. It
-// differs from the task name so that a triggered run does not hide a missed scheduled run.
-func TriggeredName(task string) string { return task + " (triggered)" }
 
 // leaseJobs acquires a lease for each job, and returns the leased jobs. A job is skipped if
 // another agent holds its lease, or its scheduled run has already taken place.
@@ -289,7 +268,7 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job) (leased []job, skipp
 	for _, j := range jobs {
 		claim := ledger.ScheduledRun{Target: j.target.Name, Task: j.name(), Policy: j.policy.Name, Key: r.Key}
 		if r.Trigger != "" {
-			claim.Task = TriggeredName(claim.Task)
+			claim.Task = ledger.TriggeredName(claim.Task)
 		}
 		var err error
 		j.lease, err = r.AcquireLease(ctx, claim)
@@ -297,7 +276,7 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job) (leased []job, skipp
 			// Agents start the tasks of a target at the same time. The one that must wait records no run.
 			j.targetLease, err = r.LockTarget(ctx, j.target.Name, operation.TargetLease(j.target, j.task), j.name())
 			if err != nil {
-				r.ReleaseLease(ctx, j.lease, Interrupted)
+				r.AbandonLease(ctx, j.lease)
 			}
 		}
 		if reason, isSkipped := SkippedBy(err, j.target.Name, j.name()); isSkipped {
@@ -325,13 +304,13 @@ func SkippedBy(err error, target, task string) (record.Skipped, bool) {
 // target. It releases their own leases, so that the scheduled run can be retried.
 func (r *runner) skipLockedTargets(ctx context.Context, results []result) (rest []result, skipped []record.Skipped) {
 	for _, res := range results {
-		if res.record.Failure != FailedLocked {
+		if res.record.Failure != record.FailedLocked {
 			rest = append(rest, res)
 			continue
 		}
 		until := res.lockedUntil.UTC().Format(time.RFC3339)
 		skipped = append(skipped, record.Skipped{Target: res.record.Name, Task: res.job.name(), Reason: res.record.Error, Until: until})
-		r.ReleaseLease(ctx, res.job.lease, Interrupted)
+		r.AbandonLease(ctx, res.job.lease)
 	}
 	return rest, skipped
 }

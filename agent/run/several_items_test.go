@@ -291,8 +291,8 @@ func TestSavedPlanOfSeveralTargetsAndMembers(t *testing.T) {
 }
 
 func TestOneTaskPreventsRetry(t *testing.T) {
-	unreachable := record.Target{Failure: FailedConnection, Actions: []record.Action{{Outcome: sdk.Planned}, {Outcome: sdk.Skipped}}}
-	attempted := record.Target{Failure: FailedConnection, Actions: []record.Action{{Outcome: sdk.Skipped}, {Outcome: sdk.Unknown}}}
+	unreachable := record.Target{Failure: record.FailedConnection, Actions: []record.Action{{Outcome: sdk.Planned}, {Outcome: sdk.Skipped}}}
+	attempted := record.Target{Failure: record.FailedConnection, Actions: []record.Action{{Outcome: sdk.Skipped}, {Outcome: sdk.Unknown}}}
 	rejected := record.Target{Failure: failureKind(&operation.ConnectionError{Err: connect.ErrAuthentication})}
 	for i, task := range []record.Target{unreachable, attempted, rejected} {
 		if got := Retryable(record.Record{Targets: []record.Target{unreachable, task, unreachable}}, nil); got != (i == 0) {

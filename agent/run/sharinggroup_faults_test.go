@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
@@ -143,7 +144,7 @@ func TestMigrationNeedsRecentSnapshot(t *testing.T) {
 func (g *groupFixture) claimLease(task string) (release func()) {
 	lease, err := g.ledger.Claim(g.t.Context(), ledger.ScheduledRun{Target: "QSG1", Task: task, Holder: "another", TTL: time.Hour})
 	g.must(err)
-	return func() { g.must(lease.Release(g.t.Context(), Done)) }
+	return func() { g.must(lease.Release(g.t.Context(), record.Done)) }
 }
 
 // A backup cancels the job that a failed clean-up has left, but no job while a clean-up runs.

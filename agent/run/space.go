@@ -250,7 +250,7 @@ func (r *runner) retryForRoom(ctx context.Context, results []result) {
 		if ctx.Err() != nil || !slices.ContainsFunc(results, hasFreed) {
 			continue
 		}
-		if later := r.continueJob(ctx, results[i]); later.record.Failure != FailedLocked { // otherwise another run looks after the target
+		if later := r.continueJob(ctx, results[i]); later.record.Failure != record.FailedLocked { // otherwise another run looks after the target
 			results[i] = later
 		}
 	}

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -52,7 +53,7 @@ func TestStall(t *testing.T) {
 				}
 				time.AfterFunc(5*time.Minute, func() { check(want) })
 				rec := fixture.run(connect.Apply, "conservative")
-				if rec.Run.Outcome != Done || time.Now().Before(site.repaired) {
+				if rec.Run.Outcome != record.Done || time.Now().Before(site.repaired) {
 					t.Errorf("outcome %s at %s: %s", rec.Run.Outcome, time.Now(), formatActions(rec.Targets[0]))
 				}
 				check("")

@@ -87,7 +87,7 @@ func (r *runner) runPostponed(ctx context.Context, jobs []job) []result {
 	}
 	var results []result
 	for _, j := range postponed {
-		results = append(results, r.failedResult(j, replaceCancellation(ctx, err)))
+		results = append(results, r.failedResult(ctx, j, err))
 	}
 	return results
 }
@@ -205,9 +205,9 @@ func (r *runner) planTarget(ctx context.Context, jobs []job) []result {
 		for i, j := range jobs {
 			cause := j.pluginErr
 			if cause == nil {
-				cause = replaceCancellation(ctx, err)
+				cause = err
 			}
-			results[i] = r.failedResult(j, cause)
+			results[i] = r.failedResult(ctx, j, cause)
 		}
 		return results
 	}
@@ -295,10 +295,10 @@ func (r *runner) applyTarget(ctx context.Context, jobs []job) []result {
 	shared.forgetResponses()
 
 	findings := r.verifyNeededCopies(ctx, results, shared.started)
-	if err := r.UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil {
+	if err := r.UnmarkDocuments(ctx, target, r.documentStores(jobs)); err != nil && ctx.Err() == nil {
 		findings = append(findings, finding.ForTarget(target.Name, finding.CopyMarked, "a retirement has marked its documents for deletion: %v", err))
 	}
-	if listErr != nil {
+	if listErr != nil && ctx.Err() == nil {
 		f := finding.ForTarget(target.Name, finding.NotChecked, "copies can be neither verified nor pruned: %v", listErr)
 		findings = append(findings, f.About(finding.Copies).WithRemedy("Move old files out of that directory; see docs/guides/stores.md#limits."))
 	}
@@ -354,7 +354,7 @@ func (r *runner) releaseEarly(ctx context.Context, j job, rec record.Target) *re
 			released.SimulatedTime = now.Format(time.RFC3339)
 		}
 	}
-	r.ReleaseLease(ctx, j.lease, taskOutcome(rec, !r.isApply() || !j.mayApply()))
+	r.ReleaseLease(ctx, j.lease, rec.Outcome(!r.isApply() || !j.mayApply()))
 	return released
 }
 
@@ -415,8 +415,7 @@ type targetState struct {
 	copies     []store.Entry     // in the stores when the apply began
 	removed    guard.Tally
 
-	isReverted   bool // a job has found the log reverted to an older state
-	leaseExpired bool // a job's lease on the target has expired
+	isReverted bool // a job has found the log reverted to an older state
 }
 
 // observe calls do with a cache for one plan. It has the responses that other jobs have received,

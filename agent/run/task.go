@@ -3,9 +3,11 @@ package run
 import (
 	"context"
 
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -46,8 +48,12 @@ func (r *runner) planTask(ctx context.Context, res *result, shared *targetState,
 	// Guard: a pure function decides what may be performed.
 	checked := j.check(proposed, shared).Block(firstRun...)
 
+	round := r.newRound(ctx, j, proposed, checked)
+	if err := interruption(ctx); err != nil {
+		return err
+	}
 	res.notePlan(j, proposed)
-	res.facts.Rounds = append(res.facts.Rounds, r.newRound(ctx, j, proposed, checked))
+	res.facts.Rounds = append(res.facts.Rounds, round)
 	if !checked.IsBlocked() {
 		res.dryPlan = r.newDryPlan(j, proposed, checked)
 	}
@@ -74,7 +80,7 @@ func (r *runner) applyTask(ctx context.Context, res *result, shared *targetState
 	roundsErr := task.performRounds(ctx)
 
 	// Read back: observe the log once more, also after an error, so that the record shows what is true now.
-	readBackErr := task.readBack(ctx)
+	readBackErr := task.readBack(ctx, roundsErr == nil && !res.facts.HasUndoneAction())
 	task.noteRefusal(ctx)
 	if roundsErr != nil {
 		res.lacksRoom = 0 // it is not tried again
@@ -91,7 +97,8 @@ func (r *runner) applyTask(ctx context.Context, res *result, shared *targetState
 	return nil
 }
 
-// performRounds adds rounds to the facts until the plugin asks for no more.
+// performRounds adds rounds to the facts until the plugin asks for no more. If ctx ends, it returns an
+// error only if work is left.
 func (t *lockedTask) performRounds(ctx context.Context) error {
 	res := t.result
 	j := res.job
@@ -101,14 +108,21 @@ func (t *lockedTask) performRounds(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		round := t.runner.newRound(ctx, j, proposed, checked)
+		if err := interruption(ctx); err != nil {
+			return err
+		}
 		res.notePlan(j, proposed)
 		res.lacksRoom = lackingRoom(j, checked)
 		wantsMore := checked.Plan.Replan // a later use of checked would keep every segment in memory
 
 		// Perform: each action has a durable intent before it, and a recorded outcome after it.
-		round, err := t.performRound(ctx, j, proposed, checked)
+		round, err = t.performRound(ctx, j, proposed, checked, round)
 		res.facts.Rounds = append(res.facts.Rounds, round)
 		if err != nil {
+			return err
+		}
+		if err := interruption(ctx); err != nil && res.facts.HasUndoneAction() {
 			return err
 		}
 
@@ -121,6 +135,15 @@ func (t *lockedTask) performRounds(ctx context.Context) error {
 		j.copying = max(j.copying, copying)
 		j = j.after(res.facts)
 	}
+}
+
+// interruption returns an error if a signal, the timeout or the loss of a lease has ended ctx. A plan that
+// was made meanwhile must be discarded, because its findings may be about canceled queries.
+func interruption(ctx context.Context) error {
+	if operation.CutShortBy(ctx) == "" {
+		return nil
+	}
+	return context.Cause(ctx)
 }
 
 // planRound returns the next plan of an apply, as the guard has checked it. A step that needs much disk
@@ -189,7 +212,7 @@ func (r *runner) firstRunFindings(ctx context.Context, j job) ([]finding.Finding
 	if err != nil || !isFirst {
 		return nil, err
 	}
-	r.ReleaseLease(ctx, j.targetLease, Planned) // a dry run keeps no restore waiting
+	r.ReleaseLease(ctx, j.targetLease, record.Planned) // a dry run keeps no restore waiting
 	if j.mayRunProposals() {
 		script, _ := j.task.Script()
 		return []finding.Finding{finding.ForTarget(j.target.Name, finding.FirstRun,

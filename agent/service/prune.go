@@ -3,7 +3,6 @@ package service
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strings"
 
@@ -169,8 +168,9 @@ func (s *Session) announcesPrune(policy policies.Policy, task policies.Task, tar
 }
 
 // pruneAfterApply performs the prunes in mode apply of the selected policies, and adds their
-// results to rec, which is the record of the finished apply. It returns only the error of ctx.
-func (s *Session) pruneAfterApply(ctx context.Context, rec *record.Record) error {
+// results to rec, which is the record of the finished apply. After a signal, it records
+// the remaining prunes as interrupted.
+func (s *Session) pruneAfterApply(ctx context.Context, rec *record.Record) {
 	for _, target := range s.targets.list {
 		var stores []string // two policies may prune the same store
 		for _, policy := range s.Policies {
@@ -180,13 +180,9 @@ func (s *Session) pruneAfterApply(ctx context.Context, rec *record.Record) error
 				}
 				stores = append(stores, task.Store)
 				s.Only(target).pruneAfterCleanUp(ctx, rec, policy, task)
-				if err := ctx.Err(); err != nil {
-					return fmt.Errorf("the prune of %s was interrupted: %w", target.Name, err)
-				}
 			}
 		}
 	}
-	return nil
 }
 
 // pruneAfterCleanUp performs one prune on the session's one target, unless its clean-up forbids that.
@@ -199,30 +195,37 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 	if slices.ContainsFunc(cleanUp.results, (*record.Target).IsInPlannedStop) {
 		return
 	}
+	hasWork := func() bool {
+		return s.mayHaveCopiesIn(context.WithoutCancel(ctx), task.Store) && !cleanUp.found(finding.CircularLog)
+	}
+	if ctx.Err() != nil && !hasWork() {
+		return
+	}
 	obstacle := cleanUp.obstacle()
 	if keeper := s.policyKeepingCopies(s.target, task.Store); keeper != "" {
 		obstacle = "policy " + keeper + " keeps all copies"
 	}
 	if obstacle != "" {
-		if s.mayHaveCopiesIn(ctx, task.Store) && !cleanUp.found(finding.CircularLog) {
+		if hasWork() {
 			rec.Prunes = append(rec.Prunes, record.Prune{Target: s.target.Name, Store: task.Store, LeftOut: obstacle})
 		}
 		return
 	}
 
-	results, warnings, failure := s.performPrune(ctx, policy, task)
+	results, ended, failure := s.performPrune(ctx, policy, task)
 	rec.Prunes = append(rec.Prunes, results...)
 	if skipped, isLocked := run.SkippedBy(failure, s.target.Name, policy.Name+"/"+task.Name()); isLocked {
 		rec.Run.Skipped = append(rec.Run.Skipped, skipped)
 		return
 	}
-	if ctx.Err() != nil {
-		return
-	}
+	ctx = context.WithoutCancel(ctx)
 
 	// No agent has scheduled this prune, so its problems are alarms, like those of mqhk archive prune.
-	reported := cleanUp.results[0] // so that the report does not call the target ok
-	for _, f := range warnings {
+	reported := cleanUp.results[0]     // so that the report does not call the target ok
+	for _, f := range ended.Findings { // the warnings are about retired targets
+		if f.Severity == finding.Info {
+			continue
+		}
 		// The prune of each target tries the retired ones, so the alarm belongs to none of them.
 		isReported := func(t record.Target) bool {
 			return slices.ContainsFunc(t.Findings, func(other finding.Finding) bool { return other.Subject() == f.Subject() })
@@ -236,14 +239,22 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 		s.recordCommandPrune(ctx, task.Store)
 		return
 	}
-	s.recordPrune(ctx, s.target, task.Store, failure)
-	reported.Findings = append(reported.Findings, s.pruneFailure(task.Store, failure))
 	i := slices.IndexFunc(rec.Prunes, func(p record.Prune) bool { return p.Target == s.target.Name && p.Store == task.Store })
 	if i < 0 {
 		i = len(rec.Prunes)
 		rec.Prunes = append(rec.Prunes, record.Prune{Target: s.target.Name, Store: task.Store})
 	}
+	rec.Prunes[i].CutShortBy = ended.CutShortBy
+	if ended.CutShortBy == record.BySignal {
+		alarm := ledger.Alarm{Command: ledger.PruneCommand, Code: finding.RunStopped, Target: s.target.Name, Store: task.Store, Error: failure.Error()}
+		s.recordResult(ctx, commandResult{alarms: []ledger.Alarm{alarm}})
+		f := monitor.Interruption().About(ledger.PruneCommand).WithRemedy("%s", monitor.InterruptedPruneRemedy(task.Store))
+		reported.Findings = append(reported.Findings, f.CompleteRemedy(s.target))
+		return
+	}
 	rec.Prunes[i].Error = failure.Error()
+	s.recordPrune(ctx, s.target, task.Store, failure)
+	reported.Findings = append(reported.Findings, s.pruneFailure(task.Store, failure))
 }
 
 // replaceRetiredAlarm ends the alarm about the copies of a retired target in a store or, if storeName
@@ -274,9 +285,10 @@ func (s *Session) pruneFailure(storeName string, failure error) finding.Finding 
 		WithRemedy("%s", monitor.PruneRemedy("{target}", storeName)).CompleteRemedy(s.target)
 }
 
-// performPrune calls [Session.Prune] outside the daemon. The warnings are about retired targets.
-func (s *Session) performPrune(ctx context.Context, policy policies.Policy, task policies.StoreTask) (_ []record.Prune, warnings []finding.Finding, _ error) {
-	ctx, cancel := context.WithTimeout(ctx, task.Schedule.Timeout)
+// performPrune calls [Session.Prune] outside the daemon. It also returns the record of the prune's
+// task. The history lists a prune that has changed the store, or has not succeeded.
+func (s *Session) performPrune(ctx context.Context, policy policies.Policy, task policies.StoreTask) ([]record.Prune, record.Target, error) {
+	ctx, cancel := withRunTimeout(ctx, task.Schedule.Timeout)
 	defer cancel()
 	ctx, calls := stall.Track(ctx)
 	options := s.RunOptions(connect.Apply)
@@ -286,9 +298,17 @@ func (s *Session) performPrune(ctx context.Context, policy policies.Policy, task
 	rec := options.NewRecord(s.target, prune.Task)
 	rec.Targets[0].Policy = policy.Name
 	rec.Targets[0].Task = task.Name()
-	results, err := s.Prune(ctx, options, task.Store, &rec, nil)
-	warnings = slices.DeleteFunc(rec.Targets[0].Findings, func(f finding.Finding) bool { return f.Severity == finding.Info })
-	return results, warnings, err
+	results, failure := s.Prune(ctx, options, task.Store, &rec, nil)
+	if failure != nil && rec.Run.Finished == "" && !errors.As(failure, new(*ledger.LeaseHeldError)) {
+		run.EndStoreRun(ctx, options.Env, s.target, &rec, failure)
+		if err := run.RecordStoreRun(ctx, options.Env, &rec, nil); err != nil {
+			s.Log.Warn("cannot record the prune; mqhk history will not show it", "target", s.target.Name, "err", err)
+		}
+	}
+	if rec.Targets[0].CutShortBy == record.ByTimeout {
+		failure = context.Cause(ctx)
+	}
+	return results, rec.Targets[0], failure
 }
 
 // cleanUp is what the tasks that manage the log of one target have done in an apply.
@@ -332,12 +352,12 @@ func (c cleanUp) obstacle() string {
 	}
 	isApplied := false
 	for _, t := range c.results {
-		switch {
+		switch outcome := t.Outcome(t.IsInModePlan()); {
 		case finding.Has(t.Findings, finding.FirstRun):
 			return "the first run is always a dry run"
-		case t.Error != "":
+		case outcome == record.Failed:
 			return "the clean-up of the log has failed"
-		case finding.Has(t.Findings, finding.StoppedOnRequest):
+		case outcome == record.Interrupted, finding.Has(t.Findings, finding.StoppedOnRequest):
 			return "the clean-up of the log was interrupted"
 		case t.IsBlocked():
 			return "the clean-up of the log is blocked"

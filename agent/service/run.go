@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/pluginhost"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -39,7 +40,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	sess.WarnUnmatchedTargets()
 	options := sess.RunOptions(connect.Plan)
 	options.BytesToFree = request.BytesToFree
-	ctx, cancel := context.WithTimeout(ctx, policies.DefaultTimeout)
+	ctx, cancel := withRunTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
 	if request.SaveTo == "" {
 		result, err := run.Plan(ctx, options)
@@ -71,7 +72,8 @@ type RunRequest struct {
 }
 
 // Run performs one run and records it in the ledger. An apply then also prunes the stores, unless
-// it applies a saved plan. After an interruption it returns the record so far together with the error.
+// it applies a saved plan. If a signal or the timeout cuts a task short, it returns the record so far
+// together with an error.
 func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, error) {
 	if request.Lease != 0 && request.Lease < time.Second {
 		return record.Record{}, InvalidErrorf("--lease %s is less than 1s", request.Lease)
@@ -110,17 +112,24 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	options.SavedPlan = savedPlan
 	options.LeaseDuration = request.Lease
 
-	timeout := longestTimeout(sess.Policies)
-	runCtx, cancel := context.WithTimeout(ctx, timeout)
+	ctx, endGrace := operation.WithGrace(ctx)
+	stopWaiting := context.AfterFunc(ctx, func() { time.AfterFunc(operation.GracePeriod, endGrace) })
+	defer stopWaiting()
+	runCtx, cancel := withRunTimeout(ctx, longestTimeout(sess.Policies))
 	defer cancel()
 	result, err := run.Run(runCtx, options)
-	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		err = fmt.Errorf("the run timed out after %s: %w", timeout, err)
+	wasCutShort := err != nil && errors.Is(err, runCtx.Err())
+	if (err == nil || wasCutShort) && result.Run.Finished != "" && request.Apply && savedPlan == nil {
+		sess.pruneAfterApply(ctx, &result)
 	}
-	if err == nil && request.Apply && savedPlan == nil {
-		err = sess.pruneAfterApply(ctx, &result)
+	if wasCutShort {
+		err = context.Cause(runCtx)
 	}
-	return sess.withKnownLosses(ctx, result), classifyRunError(err)
+	return sess.withKnownLosses(context.WithoutCancel(ctx), result), classifyRunError(err)
+}
+
+func withRunTimeout(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the run timed out after %s", timeout))
 }
 
 // withKnownLosses makes the report of a run agree with mqhk status; see [fleet.WithKnownLosses].

@@ -31,6 +31,8 @@ type UnresolvedAction struct {
 	Kind   sdk.Kind  `json:"kind"`
 	Object string    `json:"object"`
 	State  sdk.State `json:"state"` // pending or unknown
+
+	Command string `json:"command,omitempty"` // the text of a command
 }
 
 // Status reads the status of the selected policies and targets from the ledger. It does not
@@ -67,7 +69,10 @@ func (s *Service) Status(ctx context.Context, selection Selection, maxAge time.D
 			return status, ClassifyLedgerError(err)
 		}
 		for _, intent := range intents {
-			action := UnresolvedAction{target.Name, intent.Run, intent.Action.Kind, run.ObjectName(intent.Action), cmp.Or(intent.State, sdk.Unknown)}
+			action := UnresolvedAction{
+				Target: target.Name, Run: intent.Run, Kind: intent.Action.Kind, Object: run.ObjectName(intent.Action),
+				State: cmp.Or(intent.State, sdk.Unknown), Command: intent.Action.Command.Text,
+			}
 			if intent.Live {
 				action.State = sdk.Pending
 				status.InProgress = append(status.InProgress, action)

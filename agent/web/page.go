@@ -15,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -98,11 +97,11 @@ type badge struct{ Text, Tone string }
 func newBadge(status any) badge {
 	b := badge{Text: fmt.Sprint(status), Tone: "dim"}
 	switch b.Text {
-	case string(monitor.OK), string(monitor.Kept), run.Done, ledger.AgentRunning:
+	case string(monitor.OK), string(monitor.Kept), string(record.Done), ledger.AgentRunning:
 		b.Tone = "good"
-	case string(monitor.Warning), string(monitor.Unproved), run.Partial, run.Interrupted:
+	case string(monitor.Warning), string(monitor.Unproved), string(record.Partial), string(record.Interrupted):
 		b.Tone = "warn"
-	case string(monitor.Critical), string(monitor.Broken), run.Failed, ledger.AgentLost:
+	case string(monitor.Critical), string(monitor.Broken), string(record.Failed), ledger.AgentLost:
 		b.Tone = "bad"
 	}
 	return b

@@ -187,6 +187,10 @@ const LogManagement = "LogManagement"
 // WaitsForUnit reports whether f says that media images wait for a unit of work to end.
 func (f Finding) WaitsForUnit() bool { return f.Code == ImagesNotRecorded && f.Object == ActiveLog }
 
+// WaitsForCommand reports whether f says that a command of an earlier run may still be running, and
+// that a later apply finds out its result without a person.
+func (f Finding) WaitsForCommand() bool { return f.Code == OutcomeUnknown && f.Severity == Info }
+
 // Measurement is a measured value. Its zero value means that nothing was measured.
 type Measurement struct {
 	Value float64 `json:"value"` // in Unit

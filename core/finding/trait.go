@@ -112,7 +112,7 @@ func (f Finding) LeavesWork() bool {
 	switch {
 	case f.Code == Standby: // it has no work
 		return false
-	case f.Severity == Critical, f.BlocksDeletion, f.Code.Has(LeavesWork):
+	case f.Severity == Critical, f.BlocksDeletion, f.Code.Has(LeavesWork), f.WaitsForCommand():
 		return true
 	}
 	return f.Severity == Warning && f.Code.Has(LeavesWorkUnlessInfo)

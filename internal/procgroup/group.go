@@ -24,3 +24,8 @@ func Kill(cmd *exec.Cmd) {
 		kill(cmd)
 	}
 }
+
+// HasEnded reports whether the group of a command that has exited is known to have no process left.
+func HasEnded(cmd *exec.Cmd) bool {
+	return cmd.Process != nil && hasEnded(cmd)
+}

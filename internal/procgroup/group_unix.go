@@ -30,3 +30,7 @@ func configure(cmd *exec.Cmd, signal syscall.Signal) {
 func kill(cmd *exec.Cmd) {
 	_ = syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) // the group may have exited already
 }
+
+func hasEnded(cmd *exec.Cmd) bool {
+	return errors.Is(syscall.Kill(-cmd.Process.Pid, 0), syscall.ESRCH)
+}

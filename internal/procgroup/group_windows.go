@@ -20,3 +20,6 @@ func configure(cmd *exec.Cmd, _ int) {
 
 // kill does nothing. On Unix it kills the command's whole process group.
 func kill(*exec.Cmd) {}
+
+// hasEnded returns false, because the descendants of a command are unknown.
+func hasEnded(*exec.Cmd) bool { return false }

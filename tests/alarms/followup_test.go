@@ -63,7 +63,7 @@ func (s *storeTaskSite) followUpOutage(at time.Time, isBusy bool, agents ...*dae
 				if isFirstMakeUp && isBusy {
 					lease, err := d.Ledger().Claim(ctx, ledger.ScheduledRun{Target: "QM1", Task: operation.ApplyTask, Holder: "another task", TTL: time.Hour})
 					check(err)
-					defer func() { check(lease.Release(ctx, run.Done)) }()
+					defer func() { check(lease.Release(ctx, record.Done)) }()
 				}
 				return realRun(ctx, r)
 			}

@@ -12,7 +12,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/core/disk"
@@ -67,7 +66,7 @@ func (s *storeTaskSite) copies() []string {
 }
 
 // run performs a scheduled run and checks its outcome.
-func (s *storeTaskSite) run(name, key, wantOutcome string) record.Record {
+func (s *storeTaskSite) run(name, key string, wantOutcome record.Outcome) record.Record {
 	s.Helper()
 	tasks := s.daemon.Tasks()
 	task := tasks[slices.IndexFunc(tasks, func(task daemon.Task) bool { return strings.HasSuffix(task.Name, "/"+name) })]
@@ -88,11 +87,11 @@ func (s *storeTaskSite) checkFailure(command, task string, want bool) {
 }
 
 func (s *storeTaskSite) testVerify() {
-	rec := s.run("store-verify", "1", run.Done)
+	rec := s.run("store-verify", "1", record.Done)
 	if report, want := s.mqhk("history "+rec.Run.ID), fmt.Sprintf("has %d intact copies", len(s.copies())); !strings.Contains(report, want) {
 		s.Errorf("the report lacks %q:\n%s", want, report)
 	}
-	s.run("store-verify", "1", run.Skipped)
+	s.run("store-verify", "1", record.NotRun)
 
 	file := s.copies()[0]
 	intact, err := os.ReadFile(file)
@@ -100,16 +99,16 @@ func (s *storeTaskSite) testVerify() {
 		s.Fatal(err)
 	}
 	harness.WriteFile(s.T, file, string(intact[:len(intact)/2]))
-	s.run("store-verify", "2", run.Failed)
+	s.run("store-verify", "2", record.Failed)
 	s.checkFailure("archive verify", "store-verify", true)
 	harness.WriteFile(s.T, file, string(intact))
-	s.run("store-verify", "3", run.Done)
+	s.run("store-verify", "3", record.Done)
 	s.checkFailure("archive verify", "store-verify", false)
 }
 
 func (s *storeTaskSite) testPrune() {
 	before := len(s.copies())
-	eligible := len(s.run("store-prune", "1", run.Planned).Targets[0].Actions)
+	eligible := len(s.run("store-prune", "1", record.Planned).Targets[0].Actions)
 	if eligible == 0 || len(s.copies()) != before {
 		s.Fatalf("the dry run found %d eligible copies and left %d of %d", eligible, len(s.copies()), before)
 	}
@@ -117,19 +116,19 @@ func (s *storeTaskSite) testPrune() {
 	invalid := filepath.Join(s.dir, "config", "invalid.hcl")
 	harness.WriteFile(s.T, invalid, "policy {")
 	s.daemon.Reload(s.Context())
-	rec := s.run("store-prune-vault", "1", run.Failed)
+	rec := s.run("store-prune-vault", "1", record.Failed)
 	if len(s.copies()) != before || !strings.Contains(rec.Targets[0].Error, "deletions are suspended") {
 		s.Fatalf("with an invalid configuration, %d of %d copies are left; error %q", len(s.copies()), before, rec.Targets[0].Error)
 	}
-	s.run("store-verify", "4", run.Done)
+	s.run("store-verify", "4", record.Done)
 	if err := os.Remove(invalid); err != nil {
 		s.Fatal(err)
 	}
 	s.daemon.Reload(s.Context())
-	s.run("store-prune", "2", run.Planned) // does not clear the failure of the other task
+	s.run("store-prune", "2", record.Planned) // does not clear the failure of the other task
 	s.checkFailure("archive prune", "store-prune-vault", true)
 
-	s.run("store-prune-vault", "2", run.Done)
+	s.run("store-prune-vault", "2", record.Done)
 	if got := len(s.copies()); got != before-eligible {
 		s.Errorf("%d copies are left, want %d", got, before-eligible)
 	}
@@ -156,8 +155,8 @@ func TestStoreTasks(t *testing.T) {
 		s.testPrune()
 		// The agent would repeat a run that returns an error of the ledger.
 		harness.WriteFile(t, filepath.Join(d.Ledger().Location(), "ledger.head"), "damaged")
-		s.run("store-verify", "5", run.Done)
-		s.run("store-prune-vault", "3", run.Failed)
+		s.run("store-verify", "5", record.Done)
+		s.run("store-prune-vault", "3", record.Failed)
 		return nil
 	}); err != nil {
 		t.Fatal(err)
@@ -186,7 +185,7 @@ func TestAgentOnPassiveNode(t *testing.T) {
 	if err := daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
 		s.daemon = d
 		for _, task := range []string{"extents", "store-verify", "store-prune-vault"} {
-			s.run(task, "1", run.Done)
+			s.run(task, "1", record.Done)
 		}
 		watch, err := d.Watch(t.Context(), mq.Target{Name: "QM1", Platform: mq.Multiplatforms, HACluster: true}, time.Minute)
 		if err != nil || !watch.Standby || watch.Disks.Of(disk.Log).Name != "" {

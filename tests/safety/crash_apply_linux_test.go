@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -141,7 +141,7 @@ func TestBrokenPipe(t *testing.T) {
 			t.Errorf("%s: left behind: %v, %v", test.name, left, err)
 		}
 	}
-	if rows := ct.Run("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, run.Done) {
+	if rows := ct.Run("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, string(record.Done)) {
 		t.Errorf("the apply was not recorded: %s", rows)
 	}
 	ct.applyAndCheck()

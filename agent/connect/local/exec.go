@@ -42,7 +42,12 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 		procgroup.Kill(cmd)
 	}
 	var exit *exec.ExitError
+	wasKilled := errors.As(err, &exit) && !exit.Exited() && procgroup.HasEnded(cmd)
 	switch {
+	case ctx.Err() != nil && wasKilled:
+		return result, connect.Killed(context.Cause(ctx))
+	case wasKilled:
+		return result, connect.Killed(err)
 	case ctx.Err() != nil:
 		return result, context.Cause(ctx)
 	case cmd.ProcessState == nil:
@@ -51,7 +56,7 @@ func (t *Transport) Run(ctx context.Context, argv []string, stdin io.Reader) (co
 		return result, errPipeOpen
 	case err == nil, errors.As(err, &exit) && exit.Exited():
 		return result, nil
-	default: // killed by a signal, or its output could not be read
+	default: // a wrapper was killed, but not its child, or the output could not be read
 		return result, err
 	}
 }

@@ -52,6 +52,9 @@ func (j *clJob) lockAndStartJob(ctx context.Context) error {
 
 // Run implements [connect.CLJob].
 func (j *clJob) Run(ctx context.Context, c sdk.Command) (mq.Response, error) {
+	if err := intercept(ctx, c.Text); err != nil {
+		return mq.Response{}, err
+	}
 	if err := j.lockAndStartJob(ctx); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}

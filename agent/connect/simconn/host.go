@@ -9,6 +9,7 @@ import (
 	"os/user"
 	"slices"
 	"strconv"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/local"
@@ -64,6 +65,9 @@ func (e executor) Run(ctx context.Context, argv []string, stdin io.Reader) (conn
 		if err != nil {
 			return connect.ExecResult{}, fmt.Errorf("%w: %w", connect.ErrNotSent, err)
 		}
+	}
+	if err := intercept(ctx, strings.TrimSpace(strings.Join(argv, " ")+" "+string(input))); err != nil {
+		return connect.ExecResult{}, err
 	}
 	result, err := sim.RunProgram(ctx, e.runLocked, argv, input)
 	switch {

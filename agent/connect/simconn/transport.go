@@ -87,6 +87,9 @@ type reader struct {
 // Query queries the simulated system. Queries about the agent's own state, such as holds
 // and notes, get an empty response; see [connect.WithAgentState].
 func (r reader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if err := intercept(ctx, q.Text); err != nil {
+		return mq.Response{}, err
+	}
 	if err := r.commandLock.Acquire(ctx, 1); err != nil {
 		return mq.Response{}, err
 	}
@@ -116,6 +119,9 @@ func (t Transport) OpenSubmitter(ctx context.Context) (connect.Submitter, error)
 type submitter struct{ *session }
 
 func (s submitter) Submit(ctx context.Context, c sdk.Command) (mq.Response, error) {
+	if err := intercept(ctx, c.Text); err != nil {
+		return mq.Response{}, err
+	}
 	if err := s.lock(ctx); err != nil {
 		return mq.Response{}, fmt.Errorf("%s: %w", c.Text, err)
 	}

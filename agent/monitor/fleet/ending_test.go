@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -38,7 +37,7 @@ func warning(code finding.Code, object string) finding.Finding {
 var (
 	damaged      = critical(finding.ObjectDamaged, "ORDERS")
 	failedDelete = critical(finding.ActionFailed, "S0000001.LOG")
-	unreachable  = record.Target{Plugin: "archive", Error: "refused", Failure: run.FailedConnection}
+	unreachable  = record.Target{Plugin: "archive", Error: "refused", Failure: record.FailedConnection}
 )
 
 // Queues are damaged and repaired at random, and runs of any task and mode see them or not. The
@@ -150,7 +149,7 @@ func TestOnlyAnApplyChecksActions(t *testing.T) {
 		s.apply(by("logs", finding.New(finding.OnHold, "a hold")))
 		s.apply(named())
 		s.record(record.Run{Mode: "restore"}, found())
-		s.record(record.Run{Mode: "apply", Outcome: run.Interrupted}, record.Target{Error: "stopped", Failure: run.FailedInterrupted})
+		s.record(record.Run{Mode: "apply", Outcome: record.Interrupted}, record.Target{Error: "stopped", Failure: record.FailedInterrupted})
 		s.plan(by("logs"))
 		s.wantRemedy(s.expect("ACTION-FAILED"), "Only an apply")
 		s.apply(by("logs"))

@@ -11,7 +11,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -159,7 +158,7 @@ func TestRunsAndCountersOfTask(t *testing.T) {
 		runs, err := fleet.LatestRuns(s.Context(), s.ledger, "east", "p/logs", 1)
 		s.must(err)
 		equal(s, len(runs), 1)
-		equal(s, runs[0].Outcome, run.Done)
+		equal(s, runs[0].Outcome, record.Done)
 		equal(s, len(runs[0].Info), 1)
 	})
 }

@@ -19,7 +19,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
@@ -269,7 +268,7 @@ func (f *Fleet) readAuditLog(ctx context.Context) error {
 	}
 	f.leases = map[[2]string]ledger.ExpiredLease{}
 	for _, lease := range leases {
-		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, run.TriggeredName(""))}] = lease
+		f.leases[[2]string{lease.Target, strings.TrimSuffix(lease.Task, ledger.TriggeredName(""))}] = lease
 	}
 	return nil
 }
@@ -355,7 +354,10 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 		if lacksStore {
 			r.observation.Checked = nil
 		}
-		if hasResult(t) && (!lacksStore || !r.dryRun) { // otherwise earlier problems remain
+		switch {
+		case !hasResult(t):
+			runs.addWithoutResult(r)
+		case !lacksStore || !r.dryRun: // otherwise earlier problems remain
 			runs.add(r)
 		}
 	}
@@ -374,7 +376,7 @@ func hasResult(t record.Target) bool {
 	if t.Abandoned {
 		return t.Observed != "" && len(t.Gaps()) == 0
 	}
-	return t.Failure != run.FailedInterrupted
+	return t.CutShortBy != record.BySignal || !t.IsUnstarted()
 }
 
 // hasOtherPolicyNamed reports whether t is from a file that only shares the name of a configured

@@ -44,7 +44,7 @@ func (f *Fleet) loggedObservations(target mq.Target, tasks []expectedTask, e mon
 	for _, runs := range f.runsByTask[target.Name] {
 		age := func(r *Run) time.Duration { return max(now.Sub(r.Finished), e.Now.Sub(r.evidenceAt)) }
 		isInUse := runs.lastApply != nil && age(runs.lastApply) < manualFailureAge // for example, by cron
-		for _, r := range runs.latest {
+		for _, r := range runs.withFindings() {
 			o := *r.observation
 			o.Findings = r.countedFindings(tasks, window, age(r), r.dryRun && !isInUse)
 			if retired := e.Watch.Retired; retired != nil && !o.At.After(retired.At) {

@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -22,7 +21,7 @@ type Run struct {
 	ID           string          `json:"id"`
 	Task         string          `json:"task"` // POLICY/TASK
 	Mode         string          `json:"mode"` // see [record.Run]
-	Outcome      string          `json:"outcome"`
+	Outcome      record.Outcome  `json:"outcome"`
 	Started      time.Time       `json:"started"`
 	Finished     time.Time       `json:"finished"`
 	SimulatedAt  time.Time       `json:"-"`           // Finished by the clock of a simulated target; zero if the run did not read that clock
@@ -75,8 +74,8 @@ func (r *Run) Compare(other *Run) int {
 // newRun summarizes t, which is one of the tasks in rec. finishSeq is the row of rec in the audit log.
 func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r := &Run{
-		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: run.RecordedOutcome(rec, t),
-		dryRun: rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: t.Succeeded(rec.IsDryRun(t)),
+		ID: rec.Run.ID, Task: schedule.Name(t.Policy, t.Task), Mode: rec.Run.Mode, Outcome: rec.OutcomeOf(t),
+		dryRun: rec.IsDryRun(t), scheduled: rec.Run.Key != "", succeeded: rec.IsSuccess(t),
 	}
 	if t.IsInModePlan() {
 		r.Mode = t.Mode
@@ -166,7 +165,7 @@ func LatestRuns(ctx context.Context, l *ledger.Ledger, target, name string, limi
 }
 
 // Outcomes are those of a finished run.
-var Outcomes = [...]string{run.Planned, run.Done, run.Partial, run.Failed, run.Interrupted}
+var Outcomes = [...]record.Outcome{record.Planned, record.Done, record.Partial, record.Failed, record.Interrupted}
 
 // Counters sums the runs of a task on a target since the [Fleet] first read the ledger.
 type Counters struct {
@@ -184,6 +183,34 @@ type taskRuns struct {
 	measurements          Measurements
 	measuredSeq           int64
 	counters              Counters
+
+	// These have no result, so they replace none of the above; see hasResult.
+	lastWithoutResult *Run
+	unstartedApply    *Run // the last that no agent repeats
+}
+
+// addWithoutResult is like add for a run that says nothing about its target.
+func (runs *taskRuns) addWithoutResult(r *Run) {
+	runs.lastWithoutResult = newerRun(runs.lastWithoutResult, r)
+	if !r.dryRun && !r.isAbandoned {
+		runs.unstartedApply = newerRun(runs.unstartedApply, r)
+	}
+}
+
+// newest returns the last run, with or without a result, or nil.
+func (runs *taskRuns) newest() *Run {
+	if runs.lastWithoutResult == nil {
+		return runs.last
+	}
+	return newerRun(runs.last, runs.lastWithoutResult)
+}
+
+// withFindings returns the runs whose findings may still be open.
+func (runs *taskRuns) withFindings() []*Run {
+	if runs.unstartedApply == nil {
+		return runs.latest
+	}
+	return append(slices.Clip(runs.latest), runs.unstartedApply)
 }
 
 // add takes the runs as they finish. A long run may bring an older result than those before it.

@@ -323,7 +323,7 @@ func (t *Target) taskHealth(name string, mode policies.Mode, runs *taskRuns) Tas
 	success := runs.lastSuccess(mode)
 	return Task{
 		Name: name, Mode: mode, State: stateOf(findings, runs.last != nil),
-		LastRun: runs.last, LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
+		LastRun: runs.newest(), LastSuccess: success.Finished, SimulatedSuccess: success.SimulatedAt,
 		Measurements: runs.measurements, Counters: runs.counters,
 	}
 }

@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
@@ -243,7 +242,7 @@ func TestEveryPolicyAndStoreTaskCounts(t *testing.T) {
 func TestKilledRun(t *testing.T) {
 	withSite(t, logs(nightly+applies), func(s *site) {
 		s.claim("west", "p/logs", "")
-		for _, name := range []string{"p/logs", run.TriggeredName("p/logs"), "p/logs"} {
+		for _, name := range []string{"p/logs", ledger.TriggeredName("p/logs"), "p/logs"} {
 			s.scheduled("apply")
 			s.claim("east", name, "")
 			s.expect()
@@ -303,7 +302,7 @@ func (s *site) suspendedRun() (wake func(record.Target)) {
 		rec.Targets = []record.Target{result}
 		rec.Run.Finished = monitor.FormatTime(time.Now())
 		s.must(env.FinishRun(s.Context(), &rec, lease))
-		env.ReleaseLease(s.Context(), lease, run.Interrupted)
+		env.AbandonLease(s.Context(), lease)
 	}
 }
 
@@ -326,7 +325,7 @@ func TestSuspendedRunWakes(t *testing.T) {
 		s.suspendedRun()(found(stopped))
 		s.suspendedRun()(found(stopped, finding.Finding{Code: finding.StoreUnreadable, Severity: finding.Warning}))
 		s.expect()
-		s.suspendedRun()(record.Target{Error: "the database is down", Failure: run.FailedLedger, Findings: []finding.Finding{missing}})
+		s.suspendedRun()(record.Target{Error: "the database is down", Failure: record.FailedLedger, Findings: []finding.Finding{missing}})
 		s.expect("SEGMENT-MISSING")
 		time.Sleep(day / 2)
 		s.expect("SEGMENT-MISSING", "RUN-OVERDUE")

@@ -61,6 +61,7 @@ type IntentJournal struct {
 	// Segments describes the segment of each action if the actions are deletes, which share
 	// intents. It is empty for other actions.
 	Segments []ledger.SegmentDetails
+	StartID  string // see [ledger.Intent]
 }
 
 // RecordIntent implements [Journal].
@@ -72,7 +73,7 @@ func (j IntentJournal) RecordIntent(ctx context.Context) error {
 	var intents []ledger.Intent
 	for from := 0; from < len(j.Actions); from += perIntent {
 		to := min(from+perIntent, len(j.Actions))
-		intent := ledger.Intent{Actions: j.Actions[from:to]}
+		intent := ledger.Intent{Actions: j.Actions[from:to], StartID: j.StartID}
 		if len(j.Segments) > 0 {
 			intent.Segments = j.Segments[from:to]
 		}
@@ -111,9 +112,12 @@ func (j RunJournal) RecordOutcomes(ctx context.Context, results []sdk.Result, ac
 	}
 	j.Record.Run.Outcome = OutcomeOf(results)
 	if actErr != nil {
-		j.Record.Run.Outcome = Failed
+		j.Record.Run.Outcome = record.Failed
 		target.Error = actErr.Error()
-		target.Failure = FailedOther
+		target.Failure = record.FailedOther
+	}
+	if target.CutShortBy != "" {
+		j.Record.Conclude()
 	}
 	j.Record.Run.Finished = j.Env.Now().Format(time.RFC3339)
 	return j.Env.FinishRun(ctx, j.Record, j.Lease)
@@ -121,16 +125,16 @@ func (j RunJournal) RecordOutcomes(ctx context.Context, results []sdk.Result, ac
 
 // OutcomeOf returns the outcome of a restore or prune that ended without an error. A skipped
 // action is no failure, because there was nothing to do or an operator stopped it.
-func OutcomeOf(results []sdk.Result) string {
+func OutcomeOf(results []sdk.Result) record.Outcome {
 	count := map[sdk.State]int{}
 	for _, result := range results {
 		count[result.State]++
 	}
 	switch {
 	case count[sdk.Failed] == 0:
-		return Done
+		return record.Done
 	case count[sdk.Done] > 0:
-		return Partial
+		return record.Partial
 	}
-	return Failed
+	return record.Failed
 }

@@ -56,9 +56,8 @@ type Lease struct {
 	lost         chan struct{} // closed when the lease is lost
 	StopRenewing func()        // ends the renewals without releasing the lease, which then expires
 
-	// wasHindered reports whether the holder was asked to stop, or has lost the ledger, since the claim.
-	wasHindered func() bool
-	isReleased  bool
+	outages    int64 // of the ledger before the claim
+	isReleased bool
 }
 
 // AcquireLease takes the lease for the target and task in claim, and renews it until
@@ -72,8 +71,7 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Leas
 	if err != nil {
 		return nil, err
 	}
-	lease := &Lease{Lease: claimed, lost: make(chan struct{})}
-	lease.wasHindered = func() bool { return errors.Is(ctx.Err(), context.Canceled) || e.Ledger.Outages() != outages }
+	lease := &Lease{Lease: claimed, lost: make(chan struct{}), outages: outages}
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, claim.TTL, done) })
@@ -117,14 +115,14 @@ func (e Env) LockWith(ctx context.Context, lease *Lease, target mq.Target, delet
 	watched, watch, err := e.Watch(leased, target, deletes, neighbors...)
 	if err != nil {
 		stop()
-		e.ReleaseLease(ctx, lease, Failed)
+		e.ReleaseLease(ctx, lease, record.Failed)
 		return ctx, nil, err
 	}
 	return watched, &Lock{Lease: lease, Watch: watch, env: e, stop: stop}, nil
 }
 
 // Unlock ends the watch, and releases the lease with the outcome of the operation.
-func (l *Lock) Unlock(ctx context.Context, outcome string) {
+func (l *Lock) Unlock(ctx context.Context, outcome record.Outcome) {
 	l.Watch.Stop()
 	l.stop()
 	l.env.ReleaseLease(ctx, l.Lease, outcome)
@@ -188,20 +186,25 @@ func (e Env) renew(ctx context.Context, lease *Lease, duration time.Duration, do
 	}
 }
 
-// ReleaseLease releases a lease and records the operation's outcome. If the outcome is
-// Interrupted, the same scheduled run can be claimed again. A lease that was lost is not
-// changed, because another process may hold it now. It does nothing if lease is nil or released.
-func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
+// ReleaseLease releases a lease and records the operation's outcome. Its scheduled run is then
+// complete. A lease that was lost is not changed, because another process may hold it now. It does
+// nothing if lease is nil or released.
+func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome record.Outcome) {
+	e.endLease(ctx, lease, outcome, (*ledger.Lease).Release)
+}
+
+// AbandonLease is like [Env.ReleaseLease], but the same scheduled run can be claimed again.
+func (e Env) AbandonLease(ctx context.Context, lease *Lease) {
+	e.endLease(ctx, lease, record.Interrupted, (*ledger.Lease).Abandon)
+}
+
+func (e Env) endLease(ctx context.Context, lease *Lease, outcome record.Outcome, end func(*ledger.Lease, context.Context, record.Outcome) error) {
 	if lease == nil || lease.isReleased {
 		return
 	}
 	lease.isReleased = true
 	lease.StopRenewing()
-	release := lease.Release
-	if outcome == Interrupted {
-		release = lease.Abandon
-	}
-	if err := release(context.WithoutCancel(ctx), outcome); err != nil && !errors.Is(err, ledger.ErrLeaseLost) {
+	if err := end(lease.Lease, context.WithoutCancel(ctx), outcome); err != nil && !errors.Is(err, ledger.ErrLeaseLost) {
 		e.Log.Warn("cannot release the lease; it will expire", "err", err)
 	}
 }
@@ -211,7 +214,8 @@ func (e Env) ReleaseLease(ctx context.Context, lease *Lease, outcome string) {
 //
 // If a lease has expired, as while the process was suspended, another run may have repeated the task.
 // The result then counts as of the claim, so that it does not replace the newer one. FinishRun adds
-// that to rec, and marks the tasks that an agent has abandoned.
+// that to rec. It also adds that the ledger has cut a scheduled task short, because some ledger errors
+// reach a task only as findings or as failed actions.
 func (e Env) FinishRun(ctx context.Context, rec *record.Record, leases ...*Lease) error {
 	leases = slices.Clone(leases)
 	for {
@@ -222,8 +226,10 @@ func (e Env) FinishRun(ctx context.Context, rec *record.Record, leases ...*Lease
 			}
 			t := &rec.Targets[i]
 			hasExpired := lease.HasExpired()
-			if rec.Run.Key != "" && (hasExpired || lease.wasHindered()) && !t.Succeeded(rec.IsDryRun(*t)) {
-				t.Abandoned = true
+			hadOutage := e.Ledger.Outages() != lease.outages && t.CutShortBy == ""
+			if rec.Run.Key != "" && (hasExpired || hadOutage) && !rec.IsSuccess(*t) {
+				t.CutShortBy = record.ByLedger
+				rec.Conclude()
 			}
 			if !hasExpired {
 				held = append(held, lease.Lease)
@@ -235,10 +241,31 @@ func (e Env) FinishRun(ctx context.Context, rec *record.Record, leases ...*Lease
 			})
 		}
 		err := e.Ledger.FinishRun(context.WithoutCancel(ctx), *rec, held...)
-		if !errors.Is(err, ledger.ErrLeaseLost) { // otherwise one more has just expired
-			return err
+		if errors.Is(err, ledger.ErrLeaseLost) { // one more has just expired
+			continue
+		}
+		if err != nil && !errors.As(err, new(*ledger.IntegrityError)) { // the run is recorded despite that error
+			MarkUnrecorded(rec, err)
+		}
+		return err
+	}
+}
+
+// MarkUnrecorded adds to the record of a run that the ledger could not store it. The ledger shows such
+// a run as unfinished, so none of its tasks is a success.
+func MarkUnrecorded(rec *record.Record, err error) {
+	for i := range rec.Targets {
+		t := &rec.Targets[i]
+		if t.Error == "" {
+			t.Error = err.Error()
+			t.Failure = record.FailedOther
+		}
+		if ledger.IsTemporary(err) && t.CutShortBy == "" {
+			t.CutShortBy = record.ByLedger
+			t.Failure = record.FailedLedger
 		}
 	}
+	rec.Conclude()
 }
 
 // IsLeaseLost reports whether ctx was canceled because its lease was lost.

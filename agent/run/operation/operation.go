@@ -94,19 +94,6 @@ func (e Env) AgentTime(ctx context.Context, target mq.Target) (time.Time, error)
 // Owner returns the name under which the operation takes leases and changes holds.
 func (e Env) Owner() string { return cmp.Or(e.By, e.Host, "mqhk") }
 
-// The outcomes of an operation, and of a task on a target.
-const (
-	Planned     = "planned"     // a dry run completed
-	Done        = "done"        // all actions succeeded
-	Partial     = "partial"     // some actions did not succeed, or a finding is critical
-	Failed      = "failed"      // a plugin or a connection failed
-	Interrupted = "interrupted" // a signal or a timeout stopped the operation
-	Skipped     = "skipped"     // all tasks were locked by other agents
-)
-
-// FailedOther is the record.Target.Failure of an error that has no more specific kind.
-const FailedOther = "other"
-
 // ConnectionError reports that a target could not be reached.
 type ConnectionError struct{ Err error }
 
@@ -198,9 +185,6 @@ func (e Env) Disks(ctx context.Context, target mq.Target) (disks disk.List) {
 	return disks
 }
 
-// ManualPolicy is the policy name in the record of a command such as restore.
-const ManualPolicy = "(manual)"
-
 // NewRecord returns the initial record of a restore or prune that an operator started on
 // one target. The argument task, such as "prune", is used as both the task name and the
 // mode. The record has no observation time, so the operation does not satisfy the rule
@@ -208,13 +192,13 @@ const ManualPolicy = "(manual)"
 func (e Env) NewRecord(target mq.Target, task string) record.Record {
 	unknown := record.Scenario{State: recovery.ReadinessUnknown.String()}
 	t := record.Target{
-		Name: target.Name, Platform: string(target.Platform), Policy: ManualPolicy, Task: task,
+		Name: target.Name, Platform: string(target.Platform), Policy: record.ManualPolicy, Task: task,
 		Recovery: record.Recovery{Points: []record.Point{}, Readiness: record.Readiness{Restart: unknown, MediaRecovery: unknown, StartupDamage: unknown}},
 		Segments: []record.Segment{}, Objects: []record.Object{}, Actions: []record.Action{},
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	return record.Record{Schema: record.Schema, Targets: []record.Target{t}, Run: record.Run{
-		ID: e.ID, Mode: task, Host: e.Host, User: e.User, Started: e.Now().Format(time.RFC3339), Outcome: ledger.Unfinished,
+		ID: e.ID, Mode: task, Host: e.Host, User: e.User, Started: e.Now().Format(time.RFC3339), Outcome: record.Unfinished,
 		Simulated: e.Simulated, Plugins: []record.Plugin{},
 	}}
 }

@@ -188,9 +188,9 @@ func (p *Options) underLease(ctx context.Context, task string, change func(conte
 		p.Log.Warn("the prune stopped early; a later one continues", "target", p.Target.Name, "reason", request.Reason)
 		err = unlessStopped(ctx, err)
 	}
-	outcome := operation.Done
+	outcome := record.Done
 	if err != nil {
-		outcome = operation.Failed
+		outcome = record.Failed
 	}
 	lock.Unlock(ctx, outcome)
 	return decisions, err
@@ -339,6 +339,9 @@ func (p *Options) performAll(ctx context.Context, lease *operation.Lease, decisi
 			for _, step := range []Step{Unmark, Delete, Mark} { // a mark needs space in the store
 				err = errors.Join(err, perform(ctx, lease, decisions, step, now))
 			}
+			if err != nil {
+				p.Record.Targets[0].CutShortBy = operation.CutShortBy(ctx)
+			}
 			return deletionResults(decisions), err
 		},
 	}
@@ -356,7 +359,7 @@ func perform(ctx context.Context, lease *operation.Lease, decisions []Decision, 
 		if d.Step != step || d.Done || stopped[d.Copy.Store] {
 			continue
 		}
-		err := ctx.Err()
+		err := context.Cause(ctx)
 		if err == nil {
 			err = lease.CheckQuickly(ctx)
 		}

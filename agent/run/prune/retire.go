@@ -155,7 +155,7 @@ func (p *Options) changeRetired(ctx context.Context, task string, decide decideF
 			return nil, err
 		}
 		p.Record = new(p.NewRecord(p.Target, task))
-		p.Record.Targets[0].Policy = cmp.Or(p.Policy, operation.ManualPolicy)
+		p.Record.Targets[0].Policy = cmp.Or(p.Policy, record.ManualPolicy)
 		p.addActions(decisions)
 		if task != Task || hasChanges(decisions) {
 			err = p.performAll(ctx, lease, decisions, now)

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
@@ -105,7 +106,7 @@ func Run(ctx context.Context, opts Options) ([]Result, error) {
 	if opts.Gate.Mode() != connect.Apply {
 		return r.dryRun(ctx)
 	}
-	outcome := operation.Failed
+	outcome := record.Failed
 	for _, task := range []string{operation.RestoreTask, operation.ApplyTask} {
 		lease, err := r.waitForLease(ctx, task)
 		if errors.As(err, new(*ledger.LeaseHeldError)) || err != nil && ctx.Err() != nil {

@@ -224,7 +224,7 @@ func actionResults(results []Result) []sdk.Result {
 // their temporary files, which would block this restore. The caller must hold the
 // target's lease, which guarantees that none of those restores is still running.
 func (r *restorer) cleanUpInterrupted(ctx context.Context, writer connect.Writer) error {
-	runs, err := r.Ledger.Runs(ctx, ledger.Filter{Target: r.Target.Name, Task: Task, Outcome: ledger.Unfinished})
+	runs, err := r.Ledger.Runs(ctx, ledger.Filter{Target: r.Target.Name, Task: Task, Outcome: record.Unfinished})
 	if err != nil {
 		return err
 	}
@@ -267,7 +267,7 @@ func (r *restorer) cleanUpRun(ctx context.Context, writer connect.Writer, rec re
 			}
 		}
 	}
-	rec.Run.Outcome = operation.Interrupted
+	rec.Run.Outcome = record.Interrupted
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	return r.Ledger.FinishRun(context.WithoutCancel(ctx), rec)
 }

@@ -3,6 +3,7 @@
 package mqhktest
 
 import (
+	"context"
 	"io"
 	"os"
 
@@ -22,6 +23,11 @@ var build = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 // Execute runs a command line with [Builtins] in this process, and returns its exit code.
 func Execute(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
 	return cli.Execute(build, args, stdin, stdout, stderr)
+}
+
+// ExecuteContext is like [Execute], but the cancellation of ctx takes the place of a signal.
+func ExecuteContext(ctx context.Context, args []string, stdout, stderr io.Writer) int {
+	return cli.ExecuteContext(ctx, build, args, stdout, stderr)
 }
 
 // Main runs this process's command line with [ProcessBuiltins], and returns its exit code.

@@ -8,7 +8,6 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -145,7 +144,7 @@ func (s *system) runScenario(t *testing.T, connection string) (o uncutRun) {
 	}
 	o.Applied, o.State = describeActions(rec.Targets[0]), s.observe(t)
 	isUnfinished := func(a record.Action) bool { return a.Outcome != "done" }
-	if rec.Run.Outcome != run.Done || slices.ContainsFunc(rec.Targets[0].Actions, isUnfinished) || cmp.Equal(before, o.State) {
+	if rec.Run.Outcome != record.Done || slices.ContainsFunc(rec.Targets[0].Actions, isUnfinished) || cmp.Equal(before, o.State) {
 		t.Fatalf("the run failed or changed nothing:\n%s", describeRun(rec))
 	}
 	if s.restores {

@@ -14,7 +14,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/finding"
@@ -257,7 +256,7 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 		if c.https != nil && a.Kind == "command" && a.Outcome == "failed" && c.timesReceived(a.Command) > 0 {
 			t.Errorf("%s is reported as failed, but the server ran it", a.Command)
 		}
-		if a.Outcome != "done" && rec.Run.Outcome == run.Done {
+		if a.Outcome != "done" && rec.Run.Outcome == record.Done {
 			t.Errorf("the run is reported as done, but %s %s is %s", a.Kind, name, a.Outcome)
 		}
 	}
@@ -269,7 +268,7 @@ func (s *system) checkCutRun(t *testing.T, c *client, planned cut, before, compl
 	switch final := s.observe(t); {
 	case planned.action == "Do" && slices.ContainsFunc(rec.Targets[0].Actions, isWithheld):
 		// A command whose outcome is unknown is not repeated until its timeout has passed.
-	case rec.Run.Outcome != run.Done:
+	case rec.Run.Outcome != record.Done:
 		t.Errorf("the next run did not succeed:\n%s", describeRun(rec))
 	case len(final.Remaining) > len(complete.Remaining) || final.Readiness.MediaRecovery.State != complete.Readiness.MediaRecovery.State:
 		t.Errorf("after the next run (-without a cut +with):\n%s", cmp.Diff(complete, final))

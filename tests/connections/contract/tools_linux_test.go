@@ -8,7 +8,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/testutil/hosttools"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -46,7 +46,7 @@ func TestCheckFindsBrokenTools(t *testing.T) {
 						return
 					}
 					defer s.reset(t)
-					if rec := c.apply(t, nil); rec.Run.Outcome != run.Done {
+					if rec := c.apply(t, nil); rec.Run.Outcome != record.Done {
 						t.Fatalf("the check passed, but not the apply:\n%s", describeRun(rec))
 					}
 					restored, err := c.Restore(t.Context(), restoreAll)

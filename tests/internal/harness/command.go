@@ -17,7 +17,7 @@ import (
 	"github.com/google/go-cmp/cmp/cmpopts"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -190,7 +190,7 @@ func RecordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.Schedule
 	if err != nil {
 		return err
 	}
-	return lease.Release(ctx, run.Planned)
+	return lease.Release(ctx, record.Planned)
 }
 
 // IsObservedTime reports whether p is the observation time of a target.

@@ -43,15 +43,13 @@ type Task struct {
 
 	// Findings do not belong to a round, so no round can end them. An example is a request to stop.
 	Findings []finding.Finding
-	// Error and Failure say why the task has stopped, as in [record.Target].
-	Error, Failure string
+	record.Ending
 }
 
 // Build returns the record of a task. It does not change the task.
 func Build(t Task) record.Target {
 	rec := t.Unplanned
-	rec.Error = t.Error
-	rec.Failure = t.Failure
+	rec.End(t.Ending)
 	if len(t.Rounds) > 0 {
 		t.describeState(&rec)
 		rec.Segments, rec.Totals = t.segments()

@@ -157,7 +157,7 @@ type taskSummary struct {
 }
 
 func summarizeTask(t record.Target) taskSummary {
-	summary := taskSummary{wasHindered: t.Error != "" || t.IsInPlannedStop(), hasPlan: hasPlan(t), scriptSHA256: t.ScriptSHA256}
+	summary := taskSummary{wasHindered: t.Error != "" || t.CutShortBy != "" || t.IsInPlannedStop(), hasPlan: hasPlan(t), scriptSHA256: t.ScriptSHA256}
 	summary.observed, _ = time.Parse(time.RFC3339, t.Observed) // an apply with a backlog has this time
 	for _, f := range t.Findings {
 		if f.Code.Has(finding.WarnsIfLasting) {

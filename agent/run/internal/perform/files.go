@@ -56,11 +56,11 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, round Round
 	if f.undeletable[groupOf(action)] { // every run would save the same files
 		return notAttempted("files in " + action.Directory + " cannot be deleted")
 	}
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, archiveTimeout))
+	callCtx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, archiveTimeout))
 	defer cancel()
 	var skipped connect.FileErrors
 	document := operation.Document{Target: f.Task.Target, Store: f.DocumentStore, Name: action.Object, Keep: action.Keep, QMID: round.QMID}
-	evidence, err := f.Env.SaveDocument(ctx, document, func(add func(sdk.File, io.Reader) error) (err error) {
+	evidence, err := f.Env.SaveDocument(callCtx, document, func(add func(sdk.File, io.Reader) error) (err error) {
 		var onTarget []sdk.File
 		for _, file := range action.Files {
 			if !guard.IsResponse(file) {
@@ -74,7 +74,7 @@ func (f *files) saveDocument(ctx context.Context, action sdk.Action, round Round
 			}
 		}
 		if len(onTarget) > 0 {
-			skipped, err = f.writer.ReadFiles(ctx, f.Task.Target.ManagerName(), directoryOf(action), onTarget, add)
+			skipped, err = f.writer.ReadFiles(callCtx, f.Task.Target.ManagerName(), directoryOf(action), onTarget, add)
 			f.failures.record(err)
 		}
 		return err
@@ -125,7 +125,7 @@ func (f *files) delete(ctx context.Context, action sdk.Action) ([]Result, error)
 }
 
 func (f *files) deleteFiles(ctx context.Context, action sdk.Action) Result {
-	ctx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, commandTimeout))
+	callCtx, cancel := context.WithTimeout(ctx, cmp.Or(action.Timeout, commandTimeout))
 	defer cancel()
 	var deletable []sdk.File
 	skipped := connect.FileErrors{}
@@ -136,7 +136,7 @@ func (f *files) deleteFiles(ctx context.Context, action sdk.Action) Result {
 			deletable = append(deletable, file)
 		}
 	}
-	left, err := f.writer.RemoveFiles(ctx, f.Task.Target.ManagerName(), directoryOf(action), deletable)
+	left, err := f.writer.RemoveFiles(callCtx, f.Task.Target.ManagerName(), directoryOf(action), deletable)
 	f.failures.record(err)
 	if err != nil {
 		return fileFailure(ctx, err)
@@ -150,8 +150,8 @@ func (f *files) deleteFiles(ctx context.Context, action sdk.Action) Result {
 }
 
 func fileFailure(ctx context.Context, err error) Result {
-	if request := operation.StopRequested(ctx); request != nil {
-		return resultf(sdk.Skipped, "possibly done in part: %v", request)
+	if ctx.Err() != nil {
+		return resultf(sdk.Skipped, "possibly done in part: %v", context.Cause(ctx))
 	}
 	return failure(err)
 }

@@ -92,6 +92,9 @@ type Result struct {
 	Warnings []error
 
 	copying Copying // of an archive action
+	// mayBeRunning is set for a pending command of an earlier run that needs no person: media images, which
+	// count as failed after their timeout, or a command that the target shows as running.
+	mayBeRunning bool
 }
 
 // Copying says whether a task can copy segments to its store.
@@ -220,7 +223,7 @@ func isNotDelete(kind sdk.Kind) bool { return kind != sdk.KindDelete }
 // does not succeed, the task deletes nothing more, whatever the plan's dependencies are.
 func (p *Performer) performDeletes(ctx context.Context, log *observedLog, s *schedule, end int) (err error) {
 	defer func() { // what follows may need the space, or measure it
-		if freeErr := connect.WaitUntilFreed(context.WithoutCancel(ctx), p.target.writer); err == nil {
+		if freeErr := connect.WaitUntilFreed(operation.Finishing(ctx), p.target.writer); err == nil {
 			err = freeErr
 		}
 	}()
@@ -368,18 +371,28 @@ func (p *Performer) reconcileIntents(ctx context.Context) (findings []finding.Fi
 		case guard.IsSegmentAction(action.Kind):
 			result = p.segments.reconcile(ctx, action, snap, cancelErr)
 		case action.Kind == sdk.KindCommand:
-			result = p.commands.reconcile(ctx, action, intent.At)
+			result = p.commands.reconcile(ctx, intent)
 		default:
 			result = resultf(sdk.Failed, "it was interrupted; the next plan covers the files that remain")
 		}
 		if result.State == sdk.Unknown {
-			f := finding.ForTarget(t.name(), finding.OutcomeUnknown, "run %s intended %s %s: %s", intent.Run, action.Kind, action.Object, result.Evidence)
-			findings = append(findings, f.About(action.Object))
+			findings = append(findings, unknownOutcome(t.name(), intent, result))
 		}
 		outcomes = append(outcomes, ledger.Reconciliation{Intent: intent.ID, State: result.State, Evidence: result.Evidence})
 	}
 	t.Env.Log.Info("checked the unfinished actions of earlier runs", "target", t.name(), "actions", len(open))
 	return findings, true, t.Env.Ledger.Reconcile(ctx, t.Lock.Lease.Lease, outcomes)
+}
+
+// unknownOutcome returns the finding for an intent that stays open.
+func unknownOutcome(name string, intent ledger.OpenIntent, result Result) finding.Finding {
+	action := intent.Action
+	if result.mayBeRunning {
+		return finding.ForTarget(name, finding.OutcomeUnknown, "run %s has sent %s, which may still be running", intent.Run, action.Command.Text).
+			About(action.Object).WithSeverity(finding.Info).
+			WithRemedy("No action needed, and do not repeat the command. A later apply checks its effect, and sends it again if it has ended without one.")
+	}
+	return finding.ForTarget(name, finding.OutcomeUnknown, "run %s intended %s %s: %s", intent.Run, action.Kind, action.Object, result.Evidence).About(action.Object)
 }
 
 // canReconcile reports whether this task can find the outcome of an action. Several plugins can
@@ -412,6 +425,13 @@ type ReadBack struct {
 	Snapshot snapshot.Snapshot
 	// StillListed are the deleted segments that are not gone.
 	StillListed []recovery.SegmentID
+}
+
+// IsIncomplete reports whether the observation lacks data, or has data that is invalid. r may be nil.
+func (r *ReadBack) IsIncomplete() bool {
+	return r != nil && slices.ContainsFunc(r.Snapshot.Inventories, func(inv recovery.Inventory) bool {
+		return slices.ContainsFunc(inv.Findings, func(f finding.Finding) bool { return f.IsBlockingFault() && f.Code.Has(finding.IsAboutRequest) })
+	})
 }
 
 // ReadBack observes the log once more. It returns nil if no round has involved the log.

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -167,12 +168,16 @@ func TestActionsRequireLease(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	f.target.Env.ReleaseLease(t.Context(), lease, operation.Done)
+	f.target.Env.ReleaseLease(t.Context(), lease, record.Done)
 	f.target.Lock = &operation.Lock{Lease: lease}
 
 	first := f.log.Inventories[0].Segments[0]
+	command, err := f.commands.sendAndConfirm(t.Context(), sentCommand{})
+	if err != nil {
+		t.Fatal(err)
+	}
 	for _, got := range []Result{
-		f.commands.sendAndConfirm(t.Context(), sdk.Action{}),
+		command,
 		f.segments.archiveOne(t.Context(), f.log, sdk.Action{Segment: first.ID, Fingerprint: first.Fingerprint, Store: "vault"}, 0, nil),
 	} {
 		if got.State != sdk.Failed || !strings.Contains(got.Evidence, ledger.ErrLeaseLost.Error()) {

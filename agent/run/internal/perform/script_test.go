@@ -40,7 +40,7 @@ func TestUnknownOutcomeOfScriptEnds(t *testing.T) {
 	c.Task.Task = scriptTask(t)
 	c.Env.Now = time.Now
 	for age, want := range map[time.Duration]sdk.State{23 * time.Hour: sdk.Unknown, 25 * time.Hour: sdk.Failed} {
-		if got := c.reconcile(t.Context(), sdk.Action{}, time.Now().Add(-age)); got.State != want {
+		if got := c.reconcile(t.Context(), ledger.OpenIntent{At: time.Now().Add(-age)}); got.State != want {
 			t.Errorf("after %s: got %s, want %s", age, got.State, want)
 		}
 	}

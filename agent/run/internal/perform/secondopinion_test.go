@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/platform/ibmidriver"
 	"github.com/mqhk/mqhk/agent/platform/multidriver"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
@@ -210,7 +211,7 @@ func (s *site) apply(strategy recovery.Strategy, f fault, kinds ...sdk.Kind) err
 
 	ctx, lock, err := s.env.Lock(t.Context(), s.target, operation.ApplyTask, "test", true)
 	must(t, err)
-	defer lock.Unlock(ctx, operation.Done)
+	defer lock.Unlock(ctx, record.Done)
 	performer := perform.New(perform.Config{Env: s.env, Task: task, Lock: lock, Removed: new(guard.Tally), Started: time.Now()})
 	defer performer.Disconnect()
 	performer.SetObserver(observe)

@@ -311,7 +311,7 @@ func wasAbandoned(err error) bool {
 // confirm, because neither an error message nor a timeout proves that a delete has failed.
 func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, removals []guard.Removal, evidence string, mayBeRunning bool) []Result {
 	log.noteChange()
-	snap, err := s.snapshot(context.WithoutCancel(ctx))
+	snap, err := s.snapshot(operation.Finishing(ctx))
 	results := make([]Result, len(removals))
 	for i, r := range removals {
 		why := snap.NotDeletedReason(r.ID, r.Fingerprint)
@@ -366,7 +366,7 @@ func (s *segments) verifyCopy(ctx context.Context, snap snapshot.Snapshot, id re
 	switch {
 	case errors.Is(err, operation.ErrContentDiffers):
 		return &guard.StopError{Finding: operation.DamageFinding(target, id.Name)}
-	case err != nil && operation.StopRequested(ctx) == nil:
+	case err != nil && !isCopyAbandoned(ctx):
 		f := finding.ForTarget(target.Name, finding.CopyDamaged, "%s requires an intact copy: %v", id, err)
 		return &guard.StopError{Finding: f.About(stored.Store)}
 	case ctx.Err() != nil:
@@ -376,8 +376,8 @@ func (s *segments) verifyCopy(ctx context.Context, snap snapshot.Snapshot, id re
 	return nil
 }
 
-// copyContext returns the context for writing or reading a copy. An interrupt lets that finish. A
-// request to stop abandons it, which changes nothing on the target.
+// copyContext returns the context for writing or reading a copy. A signal lets that finish within
+// the grace period. A request to stop abandons it, which changes nothing on the target.
 func copyContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
 	copyCtx, cancel := actionContext(ctx, timeout)
 	unregister := context.AfterFunc(ctx, func() {
@@ -389,6 +389,11 @@ func copyContext(ctx context.Context, timeout time.Duration) (context.Context, c
 		unregister()
 		cancel()
 	}
+}
+
+// isCopyAbandoned reports whether the result of copyContext for ctx is canceled.
+func isCopyAbandoned(ctx context.Context) bool {
+	return operation.StopRequested(ctx) != nil || operation.Finishing(ctx).Err() != nil
 }
 
 // archive performs the first of some ready archive actions, or all of them, and returns their
@@ -447,8 +452,8 @@ func (s *segments) mayLackRoom(ctx context.Context, log *observedLog, actions []
 
 func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, action sdk.Action, reserve int64, meter *progress.Meter) Result {
 	stored, err := s.copyToStore(ctx, snap, action, reserve, meter)
-	if request := operation.StopRequested(ctx); err != nil && request != nil {
-		return resultf(sdk.Skipped, "not copied: %v", request)
+	if err != nil && isCopyAbandoned(ctx) {
+		return resultf(sdk.Skipped, "not copied: %v", context.Cause(ctx))
 	}
 	if errors.Is(err, store.ErrFull) {
 		return Result{Result: resultf(sdk.Skipped, "not copied: %s", oneLine(err)).Result, copying: StoreFull}

@@ -65,6 +65,7 @@ func (t *target) closeWriter() error {
 type change struct {
 	actions  []sdk.Action
 	segments []ledger.SegmentDetails // see [operation.IntentJournal]
+	startID  string                  // likewise
 	// act returns a result for each action.
 	act    func(context.Context) ([]Result, error)
 	verify func(context.Context) error
@@ -85,7 +86,7 @@ func (t *target) perform(ctx context.Context, c change) ([]Result, error) {
 	var results []Result
 	var actErr error
 	_, err := operation.Change{
-		Journal: operation.IntentJournal{Ledger: t.Env.Ledger, Lease: t.Lock.Lease, Actions: c.actions, Segments: c.segments},
+		Journal: operation.IntentJournal{Ledger: t.Env.Ledger, Lease: t.Lock.Lease, Actions: c.actions, Segments: c.segments, StartID: c.startID},
 		Act: func(ctx context.Context) ([]sdk.Result, error) {
 			results, actErr = c.act(ctx)
 			outcomes := make([]sdk.Result, len(results))
@@ -326,9 +327,9 @@ func (f *connectionFailures) check() error {
 }
 
 // actionContext returns the context of a call that changes the target. Canceling the run must not
-// interrupt such a call halfway.
+// interrupt such a call halfway; see [operation.Finishing].
 func actionContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	return context.WithTimeout(context.WithoutCancel(ctx), timeout)
+	return context.WithTimeout(operation.Finishing(ctx), timeout)
 }
 
 // runmqscBoilerplate matches the copyright line of runmqsc ("5724-H72 ...") and its echo

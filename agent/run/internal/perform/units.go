@@ -51,11 +51,14 @@ func (c *commands) sendBesideUnits(ctx context.Context, action sdk.Action, units
 	if errors.Is(logErr, connect.ErrUnreachable) {
 		return nil, logErr
 	}
-	return c.performOne(ctx, action, func(ctx context.Context) (Result, error) {
-		result := c.sendAndConfirm(ctx, action)
+	return c.performCommand(ctx, action, func(ctx context.Context, command sentCommand) (Result, error) {
+		result, err := c.sendAndConfirm(ctx, command)
+		if err != nil {
+			return result, err
+		}
 		var messages []string
 		if logErr == nil {
-			logErr = c.query(context.WithoutCancel(ctx), func(ctx context.Context, querier mq.Querier) (err error) {
+			logErr = c.query(operation.Finishing(ctx), func(ctx context.Context, querier mq.Querier) (err error) {
 				messages, err = units.RollbacksAfter(ctx, querier, c.Task.Target, end)
 				return err
 			})

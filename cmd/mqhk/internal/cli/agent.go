@@ -44,9 +44,9 @@ password file, also causes a reload. Running tasks finish with the old
 configuration. If the new configuration is invalid, the old schedules continue,
 but nothing is deleted until the errors are corrected.
 
-SIGTERM or SIGINT stops the agent: running tasks finish their current
-action and are recorded, and the exit status is 0. After one minute, or on a
-second signal, the agent exits immediately. See docs/guides/going-live.md.
+SIGTERM or SIGINT stops the agent. It waits up to a minute for the current
+actions, records the runs, and exits with 0. When it starts again, it finishes
+their work. A second signal ends it at once. See docs/guides/scheduling.md.
 
 On Windows, the agent can run as a service. See docs/installing.md.`,
 		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,

@@ -45,8 +45,17 @@ func Execute(build cliutil.Build, args []string, stdin io.Reader, stdout, stderr
 	defer close(done)
 	a := newApp(build, stdout, stderr)
 	go a.exitAfterGrace(ctx, stop, done)
+	return a.executeUntilSignal(ctx, args, stdin)
+}
+
+// ExecuteContext is like [Execute] for a test. The cancellation of ctx takes the place of a signal.
+func ExecuteContext(ctx context.Context, build cliutil.Build, args []string, stdout, stderr io.Writer) int {
+	return newApp(build, stdout, stderr).executeUntilSignal(ctx, args, nil)
+}
+
+func (a *app) executeUntilSignal(ctx context.Context, args []string, stdin io.Reader) int {
 	err := a.execute(ctx, args, stdin)
-	if ctx.Err() != nil && !a.StopsBySignal() {
+	if errors.Is(ctx.Err(), context.Canceled) && !a.StopsBySignal() {
 		err = cliutil.Exit(cliutil.ExitInterrupted, errors.New("interrupted"))
 	}
 	return a.finish(err)

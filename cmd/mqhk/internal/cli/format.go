@@ -5,24 +5,25 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // outcomeStatus returns the outcome of a run or an action with its colour.
-func outcomeStatus(outcome string) cliutil.Status {
-	switch outcome {
-	case run.Done:
-		return cliutil.Good(outcome)
-	case run.Failed, string(sdk.Unknown):
-		return cliutil.Bad(outcome)
-	case run.Partial, run.Interrupted, run.Skipped, ledger.Unfinished:
-		return cliutil.Warning(outcome)
+func outcomeStatus[T ~string](outcome T) cliutil.Status {
+	text := string(outcome)
+	switch record.Outcome(text) {
+	case record.Done:
+		return cliutil.Good(text)
+	case record.Failed, record.Outcome(sdk.Unknown):
+		return cliutil.Bad(text)
+	case record.Partial, record.Interrupted, record.NotRun, record.Unfinished:
+		return cliutil.Warning(text)
+	default:
+		return cliutil.Neutral(text)
 	}
-	return cliutil.Neutral(outcome)
 }
 
 // groupUnless groups items by key. If verbose is set, each item is a group of its own.

@@ -21,7 +21,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/notify"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/web"
 	"github.com/mqhk/mqhk/core/disk"
@@ -57,7 +56,7 @@ func recordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.Schedule
 	if err != nil {
 		return err
 	}
-	return lease.Release(ctx, run.Planned)
+	return lease.Release(ctx, record.Planned)
 }
 
 var allReady = record.Readiness{
@@ -92,10 +91,12 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		return l.ReplaceAlarms(ctx, nil, []ledger.Alarm{{Command: "archive verify", Target: "QM1", Error: "damaged"}})
 	}
 	nothing := func(*ledger.Ledger, record.Record) error { return nil }
-	then := func(mode, outcome, failure string) func(*ledger.Ledger, record.Record) error {
+	then := func(mode string, ending record.Ending) func(*ledger.Ledger, record.Record) error {
 		return func(l *ledger.Ledger, rec record.Record) error {
-			rec.DryRun, rec.Run.ID, rec.Run.Mode, rec.Run.Outcome = mode == "plan", "run-2", mode, outcome
-			rec.Targets = []record.Target{{Name: "QM1", Policy: "nightly", Task: "logs", Error: failure, Failure: failure}}
+			rec.DryRun, rec.Run.ID, rec.Run.Mode = mode == "plan", "run-2", mode
+			rec.Targets = []record.Target{{Name: "QM1", Policy: "nightly", Task: "logs"}}
+			rec.Targets[0].End(ending)
+			rec.Conclude()
 			rec.Targets[0].Recovery.Readiness = allReady
 			return errors.Join(l.BeginRun(ctx, rec), l.FinishRun(ctx, rec))
 		}
@@ -113,10 +114,10 @@ func TestHealthIsTheSameEverywhere(t *testing.T) {
 		"no agent":        {age: 27 * time.Hour, after: nothing, state: monitor.Warning, code: finding.NoEvidence},
 		"killed run":      {age: time.Hour, after: killed, state: monitor.Critical, code: finding.TaskFailed},
 		"failed verify":   {after: alarm, state: monitor.Critical, code: finding.TaskFailed},
-		"later apply":     {result: failed, after: then("apply", run.Done, ""), state: monitor.OK},
-		"later dry run":   {result: failed, after: then("plan", run.Planned, ""), state: monitor.OK},
-		"needs an apply":  {result: record.Target{Error: "timeout", Failure: run.FailedOther}, after: then("plan", run.Planned, ""), state: monitor.Critical, code: finding.TaskFailed},
-		"later interrupt": {result: full, after: then("apply", run.Interrupted, run.FailedInterrupted), state: monitor.Critical, code: finding.DiskFilling},
+		"later apply":     {result: failed, after: then("apply", record.Ending{}), state: monitor.OK},
+		"later dry run":   {result: failed, after: then("plan", record.Ending{}), state: monitor.OK},
+		"needs an apply":  {result: record.Target{Error: "timeout", Failure: record.FailedOther}, after: then("plan", record.Ending{}), state: monitor.Critical, code: finding.TaskFailed},
+		"later interrupt": {result: full, after: then("apply", record.Ending{CutShortBy: record.BySignal, Error: "interrupted"}), state: monitor.Critical, code: finding.DiskFilling},
 	} {
 		t.Run(name, test.check)
 	}
@@ -153,7 +154,7 @@ func (c healthCase) check(t *testing.T) {
 	c.result.Name, c.result.Platform, c.result.Policy, c.result.Task = "QM1", "multiplatforms", "nightly", "logs"
 	c.result.Recovery.Readiness = cmp.Or(c.result.Recovery.Readiness, allReady)
 	rec := record.Record{Schema: record.Schema, Targets: []record.Target{c.result}, Run: record.Run{
-		ID: "run-1", Mode: "apply", Outcome: run.Done, Started: at.Format(time.RFC3339), Finished: at.Format(time.RFC3339),
+		ID: "run-1", Mode: "apply", Outcome: record.Done, Started: at.Format(time.RFC3339), Finished: at.Format(time.RFC3339),
 	}}
 	l, err := ledger.Open(ctx, filepath.Join(a.StateDir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return at }})
 	must(err)
@@ -186,7 +187,7 @@ func (c healthCase) check(t *testing.T) {
 		shows("status", text, `QM1 +%s `)
 		fails := map[string]bool{"status": code != 0}
 		if c.after == nil {
-			fails["plan"], fails["run"] = planExitError(rec, planOptions{failOn: string(limit)}) != nil, runExitError(rec, string(limit)) != nil
+			fails["plan"], fails["run"] = planExitError(rec, planOptions{failOn: string(limit)}) != nil, runExitCode(rec, monitor.Threshold(limit)) != 0
 		}
 		for name, failed := range fails {
 			if failed != (c.state.Compare(limit) <= 0) {

@@ -15,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
@@ -51,7 +50,7 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 		},
 	}
 	cmd.Flags().StringVar(&filter.Target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
-	cmd.Flags().StringVar(&filter.Outcome, "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
+	cmd.Flags().StringVar((*string)(&filter.Outcome), "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
 	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all; with --since, all are listed unless it is set")
 	period.add(cmd)
 	addVerboseFlag(cmd, &verbose)
@@ -151,11 +150,11 @@ func formatRunResult(r history.Run) string {
 	switch {
 	case r.Finished.IsZero():
 		return names + ": -"
-	case r.Outcome == run.Skipped:
+	case r.Outcome == record.NotRun:
 		return "left to another run"
 	case r.Mode == history.RestoreMode:
 		return names + ": " + humanize.Count(counts.Completed, "segment") + " restored"
-	case r.Outcome == run.Failed && counts.Completed == 0:
+	case r.Outcome == record.Failed && counts.Completed == 0:
 		return names + ": -"
 	case r.Mode == string(policies.VerifyStore):
 		return names + ": copies checked"
@@ -245,8 +244,8 @@ func formatPlanCounts(totals record.Totals) string {
 // decisions, so the usual report would show mostly unknown values.
 func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	for _, t := range rec.Targets {
-		result := report.Printable(rec.Run.Outcome)
-		if rec.Run.Outcome == ledger.Unfinished {
+		result := report.Printable(string(rec.Run.Outcome))
+		if rec.Run.Outcome == record.Unfinished {
 			result = "killed or still running"
 		}
 		out.Printf("RESTORE on %s: %s\n", report.Printable(t.Name), result)
@@ -263,7 +262,7 @@ func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	if len(rec.Targets) > 0 && len(rec.Targets[0].Actions) > 0 {
 		reason = ", " + report.Printable(rec.Targets[0].Actions[0].Reason)
 	}
-	out.Printf("run %s%s, %s\n  started %s, finished %s on %s by %s\n", report.Printable(rec.Run.ID), reason, report.Printable(rec.Run.Outcome),
+	out.Printf("run %s%s, %s\n  started %s, finished %s on %s by %s\n", report.Printable(rec.Run.ID), reason, report.Printable(string(rec.Run.Outcome)),
 		report.Printable(inUTC(rec.Run.Started)), report.Printable(cmp.Or(inUTC(rec.Run.Finished), "-")), report.Printable(rec.Run.Host),
 		report.Printable(cmp.Or(rec.Run.User, "an unknown user")))
 }

@@ -148,12 +148,12 @@ func (a *app) warnIfStale(record record.Record) {
 
 // planExitError returns the error that sets the exit code of a plan, or nil for exit code
 // 0.
-func planExitError(record record.Record, opts planOptions) error {
+func planExitError(rec record.Record, opts planOptions) error {
 	var failed, pluginFailed, hasActions bool
-	for _, t := range record.Targets {
+	for _, t := range rec.Targets {
 		if t.Error != "" {
 			failed = true
-			pluginFailed = pluginFailed || t.Failure == run.FailedPlugin
+			pluginFailed = pluginFailed || t.Failure == record.FailedPlugin
 		}
 		hasActions = hasActions || t.HasWork()
 	}
@@ -162,7 +162,7 @@ func planExitError(record record.Record, opts planOptions) error {
 		return cliutil.Exit(cliutil.ExitPlugin, nil)
 	case failed:
 		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case monitor.Threshold(opts.failOn).ReachedBy(record):
+	case monitor.Threshold(opts.failOn).ReachedBy(rec):
 		return cliutil.Exit(cliutil.ExitCritical, nil)
 	case hasActions && opts.detailedExitCode:
 		return cliutil.Exit(cliutil.ExitActions, nil)

@@ -2,6 +2,7 @@ package cli
 
 import (
 	"context"
+	"slices"
 
 	"github.com/spf13/cobra"
 
@@ -53,7 +54,9 @@ A saved plan is refused if it was edited, already applied or is older than a day
 or if its policy, plugin, queue manager or segments have changed. Use the same
 --config and --state as for "mqhk plan".
 
-A signal stops the run after the current action. See docs/guides/going-live.md.`,
+A signal stops the run after the current action, for which mqhk waits up to a
+minute. If work is left, the exit status is 130, and the next apply does that work.
+See docs/guides/going-live.md.`,
 		Example: `  mqhk run
   mqhk run --apply
   mqhk run --policy conservative --target ORDERS --apply
@@ -79,70 +82,56 @@ func (a *app) run(ctx context.Context, opts runOptions) error {
 	if _, err := monitor.ParseThreshold(opts.failOn); err != nil {
 		return service.InvalidError(err)
 	}
-	record, runErr := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
-	if runErr != nil && len(record.Targets) == 0 {
+	rec, runErr := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Run(ctx, opts.RunRequest) })
+	if runErr != nil && len(rec.Targets) == 0 {
 		return runErr
+	}
+	if rec.Run.Finished != "" && !rec.IsInterrupted() { // a signal has come too late to stop any work
+		a.SetStopsBySignal()
 	}
 	options := report.Options{Format: format, Verbose: opts.verbose, Invocation: invocation("run", opts.Selection, opts.PlanFile)}
 	// The report is written even after an interruption, to show what was done.
-	if err := a.WriteReport(record, options); err != nil {
+	if err := a.WriteReport(rec, options); err != nil {
 		return err
 	}
 	if runErr != nil {
 		return runErr
 	}
-	return runExitError(record, opts.failOn)
+	if code := runExitCode(rec, monitor.Threshold(opts.failOn)); code != 0 {
+		return cliutil.Exit(code, nil)
+	}
+	return nil
 }
 
-// runExitError returns the error that sets the exit code of a run. The first case that
-// applies is used:
-//   - ExitPlugin if a plugin failed
-//   - ExitFailed if something failed and no action succeeded
-//   - ExitCritical if the run is incomplete, or a finding is at least as severe as failOn
-//
-// If none applies, it returns nil.
-func runExitError(record record.Record, failOn string) error {
-	if err := planExitError(record, planOptions{failOn: failOn}); cliutil.ExitCode(err) == cliutil.ExitPlugin {
-		return err
+// runExitCode returns the exit code of a run that no signal has interrupted. The first case that applies
+// is used:
+//   - ExitPlugin if a plugin has failed
+//   - ExitFailed if something has failed and no action has succeeded
+//   - ExitCritical if work is left, or a finding is at least as severe as failOn
+func runExitCode(rec record.Record, failOn monitor.Threshold) int {
+	// It is no failure if another agent has already run a task.
+	hasFailed := slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun })
+	var hasChanged, hasActionLeft bool
+	for _, prune := range rec.Prunes {
+		hasChanged = hasChanged || prune.Deleted+prune.Marked > 0
+		hasFailed = hasFailed || prune.Error != ""
 	}
-	var done, failed, incomplete bool
-	for _, skipped := range record.Run.Skipped {
-		if !skipped.AlreadyRun { // it is no failure if another agent has already run the task
-			failed = true
-			incomplete = true
+	for _, t := range rec.Targets {
+		if t.Failure == record.FailedPlugin {
+			return cliutil.ExitPlugin
 		}
-	}
-	for _, prune := range record.Prunes {
-		done = done || prune.Deleted+prune.Marked > 0
-		if prune.Error != "" {
-			failed = true
-			incomplete = true
-		}
-	}
-	for _, target := range record.Targets {
-		if target.Error != "" {
-			failed = true
-			incomplete = true
-		}
-		for _, action := range target.Actions {
-			switch action.Outcome {
-			case sdk.Done:
-				done = true
-			case sdk.Failed, sdk.Unknown:
-				failed = true
-				incomplete = true
-			case sdk.Planned: // not performed, which is expected in a dry run or if the task's allow list omits the action
-				incomplete = incomplete || !record.IsDryRun(target) && !target.Withheld(action)
-			default:
-				incomplete = incomplete || !target.Withheld(action)
-			}
+		hasFailed = hasFailed || rec.OutcomeOf(t) == record.Failed
+		hasActionLeft = hasActionLeft || !t.ActionsComplete(rec.IsDryRun(t))
+		for _, action := range t.Actions {
+			hasChanged = hasChanged || action.Outcome == sdk.Done
+			hasFailed = hasFailed || action.Outcome == sdk.Failed || action.Outcome == sdk.Unknown
 		}
 	}
 	switch {
-	case failed && !done:
-		return cliutil.Exit(cliutil.ExitFailed, nil)
-	case incomplete || monitor.Threshold(failOn).ReachedBy(record):
-		return cliutil.Exit(cliutil.ExitCritical, nil)
+	case hasFailed && !hasChanged:
+		return cliutil.ExitFailed
+	case hasFailed, hasActionLeft, failOn.ReachedBy(rec):
+		return cliutil.ExitCritical
 	}
-	return nil
+	return 0
 }

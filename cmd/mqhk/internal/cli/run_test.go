@@ -4,7 +4,6 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -34,7 +33,7 @@ func TestRunExitError(t *testing.T) {
 		"there is a critical finding":                       {record.Record{Targets: []record.Target{targetWithOutcomes("done"), criticalTarget}}, cliutil.ExitCritical},
 		"a dry run planned an action":                       {record.Record{DryRun: true, Targets: []record.Target{targetWithOutcomes("planned")}}, 0},
 		"a dry run has a critical finding":                  {record.Record{DryRun: true, Targets: []record.Target{criticalTarget}}, cliutil.ExitCritical},
-		"a plugin failed":                                   {record.Record{Targets: []record.Target{criticalTarget, {Error: "it died", Failure: run.FailedPlugin}}}, cliutil.ExitPlugin},
+		"a plugin failed":                                   {record.Record{Targets: []record.Target{criticalTarget, {Error: "it died", Failure: record.FailedPlugin}}}, cliutil.ExitPlugin},
 		"the connection failed":                             {record.Record{Targets: []record.Target{{Error: "refused", Failure: "connection"}}}, cliutil.ExitFailed},
 		"all tasks are locked by another agent":             {record.Record{Run: record.Run{Skipped: []record.Skipped{{Reason: "held"}}}}, cliutil.ExitFailed},
 		"some tasks are locked by another agent": {record.Record{
@@ -45,12 +44,12 @@ func TestRunExitError(t *testing.T) {
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			if got := cliutil.ExitCode(runExitError(test.record, "critical")); got != test.want {
+			if got := runExitCode(test.record, "critical"); got != test.want {
 				t.Errorf("exit %d, want %d", got, test.want)
 			}
 		})
 	}
-	if got := cliutil.ExitCode(runExitError(record.Record{Targets: []record.Target{criticalTarget}}, "never")); got != 0 {
+	if got := runExitCode(record.Record{Targets: []record.Target{criticalTarget}}, "never"); got != 0 {
 		t.Errorf("--fail-on never: exit %d, want 0", got)
 	}
 }

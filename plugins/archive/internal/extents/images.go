@@ -109,15 +109,19 @@ func (p planner) imageAction(reason string) sdk.Action {
 // unknown.
 func (p planner) imageFailureFindings() []finding.Finding {
 	for _, result := range recoverypoint.ImageResults(p.request) {
-		if result.State == sdk.Done || result.State == sdk.Retry { // images that wait have their own finding
+		if result.State != sdk.Failed && result.State != sdk.Unknown { // if they were not sent, another finding says why
 			continue
 		}
 		text := result.Evidence
 		if meaning := exitCodeMeanings[result.ExitCode]; meaning != "" {
 			text += ": " + meaning
 		}
-		return []finding.Finding{finding.New(finding.ImagesNotRecorded, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text).
-			WithRemedy("Look up the exit code. Recover damaged objects first (rcrmqobj), and retry objects that were in use.")}
+		remedy := "Look up the exit code. Recover damaged objects first (rcrmqobj), and retry objects that were in use."
+		if result.ExitCode == 0 {
+			remedy = "Look in the system's log and the queue manager's error log for why rcdmqimg did not finish, such as a lack of memory."
+		}
+		f := finding.New(finding.ImagesNotRecorded, "%s: rcdmqimg: %s: %s", p.request.Target.Name, result.State, text)
+		return []finding.Finding{f.WithRemedy("%s", remedy)}
 	}
 	return nil
 }

@@ -10,10 +10,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/history"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/sim"
@@ -102,7 +101,7 @@ func (r *agentResult) add(scheduled daemon.ScheduledRun, rec record.Record) {
 	case scheduled.Kind != "":
 		name += " (" + string(scheduled.Kind) + ")"
 	case rec.Run.Trigger != "":
-		name = run.TriggeredName(name)
+		name = ledger.TriggeredName(name)
 	}
 	i := slices.IndexFunc(r.Tasks, func(t taskTotals) bool { return t.Task == name && t.Mode == string(task.Settings.Mode) })
 	if i < 0 {
@@ -110,7 +109,7 @@ func (r *agentResult) add(scheduled daemon.ScheduledRun, rec record.Record) {
 		r.Tasks = append(r.Tasks, taskTotals{Task: name, Mode: string(task.Settings.Mode), Findings: []string{}})
 	}
 	totals := &r.Tasks[i]
-	if rec.Run.Outcome == operation.Skipped {
+	if rec.Run.Outcome == record.NotRun {
 		totals.Skipped++
 		return
 	}
@@ -143,7 +142,7 @@ func RunFailure(rec record.Record) string {
 			}
 		}
 	}
-	if rec.Run.Outcome == operation.Failed {
+	if rec.Run.Outcome == record.Failed {
 		return "see mqhk history " + rec.Run.ID
 	}
 	return ""

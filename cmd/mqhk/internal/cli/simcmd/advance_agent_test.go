@@ -5,14 +5,13 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/schedule"
 )
 
 func TestSkippedRunsAreCountedSeparately(t *testing.T) {
 	task := &daemon.Task{Entry: schedule.Entry{Name: "nightly/extents"}}
 	var result agentResult
-	for _, outcome := range []string{operation.Skipped, operation.Done, operation.Skipped} {
+	for _, outcome := range []record.Outcome{record.NotRun, record.Done, record.NotRun} {
 		result.add(daemon.ScheduledRun{Task: task}, record.Record{Run: record.Run{Outcome: outcome}})
 	}
 	if got := result.Tasks[0]; got.Runs != 1 || got.Skipped != 2 {
