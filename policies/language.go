@@ -135,7 +135,8 @@ var language = []BlockType{{
 			Doc: "The agent delays each run by up to this time, to spread the load. All agents calculate the same delay."},
 		{Name: "timeout", Kind: schema.Duration, Default: DefaultTimeout, Min: int64(time.Minute), Max: int64(7 * day),
 			Doc: "How long a run may work on one target, including its retries. It then starts no further action, and fails if work is left. " +
-				"A command that has been sent is not ended, even if it hangs: the run waits for the command's own limit, which is an hour for media images."},
+				"The timeout does not end a command that hangs. The run waits for its reply until the command's own limit, which is an hour for media images. " +
+				"If the run is only waiting for a command's effect to show, it stops at once, and the outcome of that command is unknown."},
 		{Name: "retries", Kind: schema.Int, Default: int64(defaultRetries), Max: 20,
 			Doc: "How often a run is retried if its target cannot be reached or its plugin does not start. " +
 				"The first retry is after 30 seconds, and the delay doubles up to 15 minutes. No retry starts after the next scheduled time. 0 disables retries."},

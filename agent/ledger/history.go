@@ -30,7 +30,7 @@ type Summary struct {
 type TargetSummary struct {
 	Target, Task, Policy string
 	Observed             time.Time // by the target's clock; zero if nothing was observed
-	Succeeded            bool      // no error, critical finding or incomplete action
+	Succeeded            bool      // see [record.Record.IsSuccess]
 	Totals               record.Totals
 }
 

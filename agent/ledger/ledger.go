@@ -99,7 +99,7 @@ type Ledger struct {
 	verified  atomic.Pointer[int64] // the next value for the table verified, or nil
 
 	outages       func() int64     // set if shared
-	fullErrors    atomic.Int64     // see Outages
+	fullErrors    atomic.Int64     // see TemporaryFailures
 	databaseClock func() time.Time // see Options
 }
 

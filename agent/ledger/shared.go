@@ -24,9 +24,9 @@ func Location(dir, url string) string {
 	return postgres.Describe(url)
 }
 
-// Outages returns how many operations have failed because the database was unreachable or full. A
+// TemporaryFailures returns how many operations have failed because the database was unreachable or full. A
 // run compares two values, because some of its ledger errors become findings or results.
-func (l *Ledger) Outages() int64 {
+func (l *Ledger) TemporaryFailures() int64 {
 	if !l.shared {
 		return l.fullErrors.Load()
 	}
@@ -181,7 +181,7 @@ func IsTemporary(err error) bool {
 }
 
 // IsOutage reports whether err means that the database could not be used for a while. Such an error
-// says nothing about the content of the ledger.
+// says nothing about the content of the ledger. Unlike [IsTemporary], it excludes a full ledger, which needs a person.
 func IsOutage(err error) bool {
 	isTemporary := errors.Is(err, ErrUnavailable) || errors.Is(err, ErrBusy) || errors.Is(err, context.DeadlineExceeded)
 	return isTemporary && !errors.As(err, new(*IntegrityError))

@@ -345,7 +345,7 @@ func testServerCrash(t *testing.T, server *pgtest.Server) {
 			t.Errorf("got %v, want ErrUnavailable", err)
 		}
 	}
-	if l.Outages() == 0 {
+	if l.TemporaryFailures() == 0 {
 		t.Error("the outage was not counted")
 	}
 	server.Resume(t)

@@ -151,10 +151,11 @@ func finishingRemedy(t record.Target, dryRun bool) string {
 	switch {
 	case dryRun:
 		return "Repeat the dry run."
-	case t.Script != "":
-		return "Wait for the next nightly apply. An apply before then could repeat commands that a script has already sent."
+	case !t.MayBeRepeated():
+		return "Wait for the next scheduled apply. An apply before then could repeat the commands that the script has already sent."
 	}
-	return "The next apply finishes the work. To finish it now, run `mqhk run --target {target} --apply`."
+	return "The next apply finishes the work. To finish it now, run `mqhk run --target {target} --apply`, " +
+		"unless a script of yours must not send its commands twice in a day."
 }
 
 func failureFinding(t record.Target) finding.Finding {

@@ -14,12 +14,12 @@ type Outcome string
 // The values of Outcome.
 const (
 	Planned     Outcome = "planned"     // a dry run has made its plan
-	Done        Outcome = "done"        // an apply has done all its work
+	Done        Outcome = "done"        // an apply or a verification has done all its work
 	Partial     Outcome = "partial"     // an action has not succeeded, or a finding is critical
 	Failed      Outcome = "failed"      // an error or a timeout has ended the task
 	Interrupted Outcome = "interrupted" // a signal has ended the task, or an agent repeats it
 
-	// These are only for a whole run.
+	// These are only for a whole run. The name Skipped is taken by the type of [Run.Skipped].
 	NotRun     Outcome = "skipped"    // other runs had locked or performed all its tasks
 	Unfinished Outcome = "unfinished" // it is in progress, or its process has died
 )
@@ -84,7 +84,10 @@ func (t Target) Outcome(isDryRun bool) Outcome {
 }
 
 // OutcomeOf returns the outcome of t, which is one of the tasks of r.
-func (r Record) OutcomeOf(t Target) Outcome { return t.Outcome(r.IsDryRun(t)) }
+func (r Record) OutcomeOf(t Target) Outcome {
+	isVerification := r.Run.Mode == "verify" // it changes nothing, but leaves no work for an apply either
+	return t.Outcome(r.IsDryRun(t) && !isVerification)
+}
 
 // IsSuccess reports whether the outcome of t, which is one of the tasks of r, is Done, or is Planned and
 // an apply of that plan would be Done.
@@ -133,8 +136,11 @@ func (t Target) IsUnstarted() bool {
 }
 
 // ActionsComplete reports whether every action was done, was withheld or, in a dry run, was
-// planned.
+// planned. A backup that could not even be planned counts as an action that was not done.
 func (t Target) ActionsComplete(dryRun bool) bool {
+	if t.MissedBackup {
+		return false
+	}
 	for _, a := range t.Actions {
 		if a.Outcome != sdk.Done && !t.Withheld(a) && (!dryRun || a.Outcome != sdk.Planned) {
 			return false
@@ -154,7 +160,8 @@ func (t Target) Withheld(a Action) bool {
 	case sdk.Planned:
 		return has(finding.StoppedOnRequest) || has(finding.OptInRequired)
 	case sdk.Skipped:
-		waitsForCommand := a.Kind == sdk.KindCommand && slices.ContainsFunc(t.Findings, finding.Finding.WaitsForCommand)
+		isRunning := func(f finding.Finding) bool { return f.WaitsForCommand() && f.Object == a.Object }
+		waitsForCommand := a.Kind == sdk.KindCommand && slices.ContainsFunc(t.Findings, isRunning)
 		return has(finding.StoppedOnRequest) || has(finding.DeletionRefused) || waitsForCommand
 	case sdk.Retry:
 		return a.Kind == sdk.KindDelete || a.Kind == sdk.KindCommand

@@ -167,6 +167,8 @@ type Target struct {
 	UnknownStores []string `json:"unknown_stores,omitempty"`
 	// CutShortBy says what has ended the task while it had work left: signal, timeout, or ledger (it was unavailable or full, or a lease has expired). It is absent if nothing has.
 	CutShortBy Cause `json:"cut_short_by,omitempty"`
+	// MissedBackup is set if an apply could not read the configuration that it was to save, and so had no action for that.
+	MissedBackup bool `json:"missed_backup,omitempty"`
 	// Abandoned is set if a signal or the ledger has cut a scheduled run short, and an agent repeats it.
 	Abandoned       bool              `json:"abandoned,omitempty"`
 	NoLog           bool              `json:"no_log,omitempty"`           // the plan does not cover log segments, so Recovery, Segments and Totals are empty

@@ -157,6 +157,9 @@ func targetNames(plans []record.Target) []string {
 // describeCutShort names the tasks that a signal or a timeout has stopped, and those that it has kept
 // from starting.
 func describeCutShort(rec record.Record) []string {
+	if isOperation(rec.Run) { // its headline says so
+		return nil
+	}
 	tasks := slices.DeleteFunc(slices.Clone(rec.Targets), func(t record.Target) bool {
 		return t.CutShortBy != record.BySignal && t.CutShortBy != record.ByTimeout
 	})

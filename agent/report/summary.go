@@ -454,7 +454,9 @@ func describeOperation(rec record.Record) string {
 		} else if n := len(plan.Objects); n > 0 {
 			parts = append(parts, fmt.Sprintf("Selected %s to be marked for later deletion.", humanize.Count(n, "copy")))
 		}
-		if plan.Error != "" {
+		if outcome := rec.OutcomeOf(plan); outcome == record.Interrupted {
+			parts = append(parts, "The task was interrupted.")
+		} else if outcome == record.Failed {
 			parts = append(parts, "The task failed.")
 		}
 	}

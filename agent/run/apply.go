@@ -243,9 +243,11 @@ func (t *lockedTask) readBack(ctx context.Context, mayRetry bool) error {
 	if t.rounds > 0 {
 		t.performer.WaitForCommands(ctx)
 	}
+	runCtx := ctx
 	ctx = operation.Finishing(ctx)
 	found, err := t.performer.ReadBack(ctx)
-	if mayRetry && (err != nil || found.IsIncomplete()) { // one query that fails is no reason for an alarm
+	// One query that fails is no reason for an alarm. But a restore does not wait for a second attempt.
+	if mayRetry && (err != nil || found.IsIncomplete()) && operation.StopRequested(runCtx) == nil {
 		retryCtx, _ := stall.Track(ctx)
 		found, err = t.performer.ReadBack(retryCtx)
 	}
@@ -309,11 +311,15 @@ func (t *lockedTask) makeFinalPlan(ctx context.Context) {
 	res := t.result
 	j := res.job
 	j.saved = nil
-	ctx = operation.Finishing(ctx)
+	ctx, cancel := operation.FinishingUnlessStopped(ctx)
+	defer cancel()
 	if res.facts.HasSentCommand() || res.facts.EndsWithCommand() {
 		j = j.after(res.facts)
 	}
 	proposed, err := r.propose(ctx, j, t.shared)
+	if ctx.Err() != nil { // the findings may be about canceled queries
+		err = context.Cause(ctx)
+	}
 	if err != nil {
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
 		return

@@ -110,8 +110,9 @@ func (e *PluginError) Error() string {
 func (e *PluginError) Unwrap() error { return e.Err }
 
 // endingOf returns the ending of a task that has returned err and has run under ctx. If ctx has ended,
-// that is the cause, because a call that is canceled can fail in any way.
-func endingOf(ctx context.Context, err error, hasPlan bool) record.Ending {
+// that is the cause, because a call that is canceled can fail in any way. A task of a plugin has started
+// once it has a plan.
+func endingOf(ctx context.Context, err error, hasStarted bool) record.Ending {
 	if err == nil {
 		return record.Ending{}
 	}
@@ -120,7 +121,7 @@ func endingOf(ctx context.Context, err error, hasPlan bool) record.Ending {
 		return record.Ending{CutShortBy: record.ByLedger, Error: err.Error(), Failure: record.FailedLedger}
 	case cause == "":
 		return record.Ending{Error: err.Error(), Failure: failureKind(err)}
-	case hasPlan && cause != record.ByLedger: // what the task has found stays valid
+	case hasStarted && cause != record.ByLedger: // what the task has found stays valid
 		return record.Ending{CutShortBy: cause}
 	case cause == record.BySignal:
 		return record.Ending{CutShortBy: cause, Error: "the run was interrupted before the task started", Failure: record.FailedInterrupted}

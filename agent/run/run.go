@@ -222,9 +222,9 @@ func (r *runner) endRun(ctx context.Context, rec *record.Record, results []resul
 }
 
 // ReleaseTask releases the lease of t, which is one of the tasks of the finished run rec. The scheduled run
-// can be claimed again if t is abandoned, or if willRetry is set.
-func ReleaseTask(ctx context.Context, env operation.Env, lease *operation.Lease, rec record.Record, t record.Target, willRetry bool) {
-	if t.Abandoned || willRetry {
+// can be claimed again if t is abandoned, or if mustStayOpen is set.
+func ReleaseTask(ctx context.Context, env operation.Env, lease *operation.Lease, rec record.Record, t record.Target, mustStayOpen bool) {
+	if t.Abandoned || mustStayOpen {
 		env.AbandonLease(ctx, lease)
 		return
 	}

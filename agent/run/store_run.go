@@ -13,7 +13,7 @@ import (
 // EndStoreRun completes the record of a verification, or of a prune that has changed nothing. failure is
 // its error, or nil. A prune that marks or deletes copies completes and stores its own record.
 func EndStoreRun(ctx context.Context, env operation.Env, target mq.Target, rec *record.Record, failure error) {
-	rec.Targets[0].End(endingOf(ctx, failure, false))
+	rec.Targets[0].End(endingOf(ctx, failure, true))
 	rec.Conclude()
 	rec.Run.Finished = env.Now().Format(time.RFC3339)
 	if now, err := env.AgentTime(context.WithoutCancel(ctx), target); err == nil && rec.IsSimulated() {

@@ -168,8 +168,8 @@ func (s *Session) announcesPrune(policy policies.Policy, task policies.Task, tar
 }
 
 // pruneAfterApply performs the prunes in mode apply of the selected policies, and adds their
-// results to rec, which is the record of the finished apply. After a signal, it records
-// the remaining prunes as interrupted.
+// results to rec, which is the record of the finished apply. Once ctx has ended, it records
+// the remaining prunes as cut short.
 func (s *Session) pruneAfterApply(ctx context.Context, rec *record.Record) {
 	for _, target := range s.targets.list {
 		var stores []string // two policies may prune the same store

@@ -119,11 +119,13 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	defer cancel()
 	result, err := run.Run(runCtx, options)
 	wasCutShort := err != nil && errors.Is(err, runCtx.Err())
-	if (err == nil || wasCutShort) && result.Run.Finished != "" && request.Apply && savedPlan == nil {
-		sess.pruneAfterApply(ctx, &result)
-	}
+	pruneCtx := ctx // each prune has its own timeout
 	if wasCutShort {
+		pruneCtx = runCtx // the prunes are only recorded as cut short
 		err = context.Cause(runCtx)
+	}
+	if (err == nil || wasCutShort) && result.Run.Finished != "" && request.Apply && savedPlan == nil {
+		sess.pruneAfterApply(pruneCtx, &result)
 	}
 	return sess.withKnownLosses(context.WithoutCancel(ctx), result), classifyRunError(err)
 }

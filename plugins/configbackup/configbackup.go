@@ -158,7 +158,7 @@ func (b *backup) readCurrent(ctx context.Context) (qmconfig.Configuration, error
 	if authorityErr != nil { // the dump has the same records, so it is still saved
 		b.files = slices.DeleteFunc(b.files, func(f sdk.File) bool { return f.Name == qmconfig.AuthorityFile })
 		b.report(finding.ForTarget(b.target.Name, finding.BackupIncomplete, "%s, the output of dmpmqcfg -o setmqaut, cannot be saved: %v",
-			qmconfig.AuthorityFile, authorityErr))
+			qmconfig.AuthorityFile, authorityErr).About(qmconfig.AuthorityFile))
 	}
 	return current, nil
 }

@@ -513,13 +513,9 @@ func (n *night) checkViews(work map[string]fileChanges) {
 	undone := n.undone(work)
 	status := n.do("? status")
 	// A structure backup goes on after mqhk has stopped waiting for it, so mqhk cannot know that it has succeeded.
-	if !slices.Contains(undone, backupTask) && n.platform.work[backupTask] != nil && strings.Contains(status, "unresolved: command") {
+	mayBeUnconfirmed := n.platform.work[backupTask] != nil && !n.hasFailedCommand() && n.fault != ""
+	if mayBeUnconfirmed && !slices.Contains(undone, backupTask) && strings.Contains(status, "unresolved: command") {
 		undone = append(undone, backupTask)
-	}
-	// If the dump times out, the plan has no action that could fail. The outcome is then "done", and the warning is
-	// the alarm. checkSequel still requires the backup.
-	if n.fault == slow && strings.Contains(status, "WARNING backup-incomplete") {
-		undone = slices.DeleteFunc(undone, func(task string) bool { return task == "configuration" })
 	}
 	n.notify()
 	defer func() {

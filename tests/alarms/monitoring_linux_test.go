@@ -171,5 +171,5 @@ func TestStatusShowsEarlyFailure(t *testing.T) {
 		}
 		return nil
 	}))
-	f.Expect(3, "aborted: too slow", "status", "--fail-on", "critical")
+	f.Expect(3, "receivers: too slow", "status", "--fail-on", "critical")
 }

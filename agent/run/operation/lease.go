@@ -56,8 +56,8 @@ type Lease struct {
 	lost         chan struct{} // closed when the lease is lost
 	StopRenewing func()        // ends the renewals without releasing the lease, which then expires
 
-	outages    int64 // of the ledger before the claim
-	isReleased bool
+	ledgerFailures int64 // the temporary ones before the claim
+	isReleased     bool
 }
 
 // AcquireLease takes the lease for the target and task in claim, and renews it until
@@ -66,12 +66,12 @@ func (e Env) AcquireLease(ctx context.Context, claim ledger.ScheduledRun) (*Leas
 	claim.Run = e.ID
 	claim.Holder = e.Owner()
 	claim.TTL = cmp.Or(e.LeaseDuration, DefaultLeaseDuration)
-	outages := e.Ledger.Outages()
+	failures := e.Ledger.TemporaryFailures()
 	claimed, err := e.Ledger.Claim(ctx, claim)
 	if err != nil {
 		return nil, err
 	}
-	lease := &Lease{Lease: claimed, lost: make(chan struct{}), outages: outages}
+	lease := &Lease{Lease: claimed, lost: make(chan struct{}), ledgerFailures: failures}
 	done := make(chan struct{})
 	var wg sync.WaitGroup
 	wg.Go(func() { e.renew(context.WithoutCancel(ctx), lease, claim.TTL, done) })
@@ -226,8 +226,9 @@ func (e Env) FinishRun(ctx context.Context, rec *record.Record, leases ...*Lease
 			}
 			t := &rec.Targets[i]
 			hasExpired := lease.HasExpired()
-			hadOutage := e.Ledger.Outages() != lease.outages && t.CutShortBy == ""
-			if rec.Run.Key != "" && (hasExpired || hadOutage) && !rec.IsSuccess(*t) {
+			// An expired lease also replaces a timeout, because the time may have passed while the process was suspended.
+			hasLedgerFailed := e.Ledger.TemporaryFailures() != lease.ledgerFailures && t.CutShortBy == ""
+			if rec.Run.Key != "" && (hasExpired || hasLedgerFailed) && !rec.IsSuccess(*t) {
 				t.CutShortBy = record.ByLedger
 				rec.Conclude()
 			}

@@ -49,6 +49,21 @@ func Finishing(ctx context.Context) context.Context {
 	return finishingContext{grace, values}
 }
 
+// FinishingUnlessStopped is like [Finishing], but a [StopRequest] ends the context at once, because a
+// restore may be waiting. Call cancel when the step has ended.
+func FinishingUnlessStopped(ctx context.Context) (_ context.Context, cancel func()) {
+	finishing, end := context.WithCancel(Finishing(ctx))
+	unregister := context.AfterFunc(ctx, func() {
+		if StopRequested(ctx) != nil {
+			end()
+		}
+	})
+	return finishing, func() {
+		unregister()
+		end()
+	}
+}
+
 type finishingContext struct {
 	context.Context
 	values context.Context

@@ -56,6 +56,7 @@ func Build(t Task) record.Target {
 		rec.Actions = t.actions()
 	}
 	rec.Findings = t.findings()
+	rec.MissedBackup = t.IsApply && slices.ContainsFunc(rec.Findings, isAboutWholeBackup)
 	if t.IsApply && len(t.Rounds) > 0 {
 		rec.LogBefore = t.Rounds[0].bytesOnSystem()
 	}
@@ -69,6 +70,12 @@ func Build(t Task) record.Target {
 		}
 	}
 	return rec
+}
+
+// isAboutWholeBackup reports whether f says that no configuration backup could be made. If the backup
+// lacks only one file, the finding has that file as its object.
+func isAboutWholeBackup(f finding.Finding) bool {
+	return f.Code == finding.BackupIncomplete && f.Object == "" && f.Severity > finding.Info
 }
 
 // describeState sets the fields of rec that describe the target as it was last seen.

@@ -91,8 +91,9 @@ func (c *commands) performCommand(ctx context.Context, action sdk.Action, act fu
 
 // readStartID returns the result of [observe.ReadStartID].
 func (c *commands) readStartID(ctx context.Context) (id string) {
-	ctx, _ = stall.Track(ctx)                                              // a timeout must not fail the later queries
-	_ = c.query(ctx, func(ctx context.Context, querier mq.Querier) error { // the start is then unknown
+	// An error only leaves the start unknown, and a timeout must not fail the later queries.
+	ctx, _ = stall.Track(ctx)
+	_ = c.query(ctx, func(ctx context.Context, querier mq.Querier) error {
 		id = observe.ReadStartID(ctx, querier, c.Task.Target)
 		return nil
 	})
@@ -126,7 +127,7 @@ func (c *commands) sendAndConfirm(ctx context.Context, command sentCommand) (Res
 		}
 		c.failures.record(err)
 
-		result = c.confirm(ctx, command, reply, errors.Is(err, connect.ErrKilled))
+		result = c.confirm(ctx, command, reply, err)
 		if result.State != sdk.Retry {
 			return result, nil
 		}
@@ -168,13 +169,13 @@ func (c *commands) do(ctx context.Context, command sentCommand) (sdk.Result, err
 }
 
 // confirm returns the outcome of a command that was just sent. The target's reply is the outcome if it is
-// a rejection, or if the plugin cannot confirm. wasKilled is set if mqhk has seen the command's process die.
-func (c *commands) confirm(ctx context.Context, command sentCommand, reply sdk.Result, wasKilled bool) (result Result) {
+// a rejection, or if the plugin cannot confirm. sendErr is the error of the writer.
+func (c *commands) confirm(ctx context.Context, command sentCommand, reply sdk.Result, sendErr error) (result Result) {
 	switch {
 	case reply.State == sdk.Failed:
 		return finalResult(reply)
-	case wasKilled && c.recordsImages(command.Action):
-		return c.confirmKilled(ctx, command, reply)
+	case errors.Is(sendErr, connect.ErrKilled) && c.recordsImages(command.Action):
+		return c.confirmKilled(ctx, command, reply, errors.As(sendErr, new(*connect.TimeoutError)))
 	case c.Confirm == nil:
 		return finalResult(reply)
 	case reply.State != sdk.Unknown:
@@ -189,13 +190,17 @@ func (c *commands) confirm(ctx context.Context, command sentCommand, reply sdk.R
 	return result
 }
 
-// confirmKilled checks once whether media images had their effect before their process died.
-func (c *commands) confirmKilled(ctx context.Context, command sentCommand, reply sdk.Result) Result {
+// confirmKilled checks once whether media images had their effect before their process died. If mqhk has
+// ended them after their timeout, the outcome stays unknown, so that no make-up run writes as much log again.
+func (c *commands) confirmKilled(ctx context.Context, command sentCommand, reply sdk.Result, hasTimedOut bool) Result {
 	if c.Confirm != nil {
 		effect, err := c.confirmOnce(ctx, command.Action, command.timeout())
 		if err == nil && effect.State == sdk.Done {
 			return finalResult(effect)
 		}
+	}
+	if hasTimedOut {
+		return finalResult(reply)
 	}
 	return resultf(sdk.Failed, "%s; the process was killed before the images had an effect", reply.Evidence)
 }
@@ -326,7 +331,7 @@ func (c *commands) confirmEarlier(ctx context.Context, command sentCommand, inte
 		return resultf(sdk.Failed, "it had no effect, and the queue manager has started again since: %s", reply.Evidence)
 	}
 	result := resultf(sdk.Unknown, "pending: %s", reply.Evidence)
-	result.mayBeRunning = running && known || c.recordsImages(command.Action)
+	result.mayBeRunning = (running && known || c.recordsImages(command.Action)) && c.Env.Now().Sub(intendedAt) < timeout
 	return result
 }
 

@@ -92,8 +92,8 @@ type Result struct {
 	Warnings []error
 
 	copying Copying // of an archive action
-	// mayBeRunning is set for a pending command of an earlier run that needs no person: media images, which
-	// count as failed after their timeout, or a command that the target shows as running.
+	// mayBeRunning is set for a pending command of an earlier run that needs no person yet: it is within its
+	// timeout, and either records media images or is shown as running by the target.
 	mayBeRunning bool
 }
 

@@ -379,15 +379,11 @@ func (s *segments) verifyCopy(ctx context.Context, snap snapshot.Snapshot, id re
 // copyContext returns the context for writing or reading a copy. A signal lets that finish within
 // the grace period. A request to stop abandons it, which changes nothing on the target.
 func copyContext(ctx context.Context, timeout time.Duration) (context.Context, context.CancelFunc) {
-	copyCtx, cancel := actionContext(ctx, timeout)
-	unregister := context.AfterFunc(ctx, func() {
-		if operation.StopRequested(ctx) != nil {
-			cancel()
-		}
-	})
+	finishing, end := operation.FinishingUnlessStopped(ctx)
+	copyCtx, cancel := context.WithTimeout(finishing, timeout)
 	return copyCtx, func() {
-		unregister()
 		cancel()
+		end()
 	}
 }
 

@@ -83,8 +83,9 @@ func (a *App) ExtendGrace(extra time.Duration) { a.extraGrace.Store(int64(extra)
 // within two seconds.
 func (a *App) Grace() time.Duration { return 4*time.Second + time.Duration(a.extraGrace.Load()) }
 
-// SetStopsBySignal declares that a signal is the normal way to stop the command, so
-// that it keeps its own exit code instead of [ExitInterrupted].
+// SetStopsBySignal declares that a signal does not interrupt the command's work, so that the
+// command keeps its own exit code instead of [ExitInterrupted]. Either a signal is the normal way
+// to stop it, or its work is done.
 func (a *App) SetStopsBySignal() { a.stopsBySignal.Store(true) }
 
 // StopsBySignal reports whether SetStopsBySignal was called.
