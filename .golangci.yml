@@ -87,10 +87,6 @@ linters:
             - {pkg: github.com/mqhk/mqhk/agent/connect, desc: the account is pure}
             - {pkg: github.com/mqhk/mqhk/agent/ledger, desc: the account is pure}
             - {pkg: github.com/mqhk/mqhk/agent/run/operation, desc: the account is pure}
-        views:
-          files: ["${config-path}/agent/{history,metrics,monitor,notify,report,web}/**", "!$test"]
-          deny:
-            - {pkg: github.com/mqhk/mqhk/agent/run, desc: a view reads only the record}
         runbook:
           files: ["${config-path}/core/runbook/**", "!$test"]
           list-mode: strict
@@ -143,7 +139,11 @@ linters:
         run:
           files: ["${config-path}/agent/**", "!${config-path}/agent/report/**", "!${config-path}/agent/web/**", "!${config-path}/agent/metrics/**", "!${config-path}/agent/notify/**", "!${config-path}/agent/daemon/**", "!${config-path}/agent/service/**", "!${config-path}/agent/monitor/**", "!${config-path}/agent/storeadmin/**", "!${config-path}/agent/history/**", "!${config-path}/agent/run/**"]
           deny:
-            - {pkg: github.com/mqhk/mqhk/agent/run, desc: only the monitor and what is above it import the run}
+            - {pkg: github.com/mqhk/mqhk/agent/run, desc: only what is above the run imports it}
+        records:
+          files: ["${config-path}/agent/{history,metrics,monitor,notify,report,web}/**", "!$test"]
+          deny:
+            - {pkg: github.com/mqhk/mqhk/agent/run, desc: a view reads only the record}
         platforms:
           files: ["${config-path}/agent/**", "${config-path}/cmd/mqhk/internal/cli/*.go", "!${config-path}/agent/platform/**", "!${config-path}/agent/internal/drivers/**", "!$test"]
           deny:

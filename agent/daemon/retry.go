@@ -86,13 +86,11 @@ func (r *result) blockedBy() string {
 
 // isUnfinished reports whether a run that was executed may not be done according to the
 // ledger, because it lost its lease or could not release it. Repeating it is safe: the next
-// attempt reconciles the open intents and plans again. A run that used up its timeout or its
+// attempt reconciles the open intents and plans again, unless a script has sent a command. A run that used up its timeout or its
 // retries is not repeated.
 func (s *Scheduler) isUnfinished(ctx context.Context, r ScheduledRun, res *result) bool {
-	for _, t := range res.rec.Targets {
-		if t.CutShortBy != "" || !t.MayBeRepeated() {
-			return t.Abandoned
-		}
+	if isAbandoned(res.rec) {
+		return true
 	}
 	failedOtherwise := res.err != nil && !errors.Is(res.err, run.ErrNotRecorded)
 	if failedOtherwise || res.rec.Run.Outcome == record.NotRun || run.Retryable(res.rec, res.err) {

@@ -1,8 +1,8 @@
 package history
 
 import (
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -55,7 +55,7 @@ func (c *ActionCounts) addPrune(target record.Target) {
 		}
 	}
 	for _, object := range target.Objects {
-		if object.Kind == "copy" && object.Verdict == string(prune.Mark) {
+		if object.Kind == "copy" && object.Verdict == ledger.MarkVerdict {
 			c.Marked++
 		}
 	}
@@ -76,7 +76,7 @@ func CountActions(rec record.Record) ActionCounts {
 			summary.add(action)
 		}
 		switch {
-		case rec.Run.Mode == prune.Task || rec.Run.Mode == prune.RetireTask:
+		case rec.Run.Mode == ledger.PruneMode || rec.Run.Mode == ledger.RetireMode:
 			summary.addPrune(target)
 		case rec.DryRun:
 			summary.PlannedDeletes += target.Totals.Delete

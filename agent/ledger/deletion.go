@@ -23,6 +23,12 @@ const (
 // PruneMode is the mode of a run that deletes copies. Its record lists them; it has no intents.
 const PruneMode = "prune"
 
+// RetireMode is like [PruneMode] for a run that marks or deletes the copies of a retired target.
+const RetireMode = "retire"
+
+// MarkVerdict is the verdict of a copy that such a run marks for deletion.
+const MarkVerdict = "mark"
+
 // Deletion is an object that mqhk deleted, or may have deleted.
 type Deletion struct {
 	Time    time.Time `json:"time"` // when its batch began, by the agent's clock

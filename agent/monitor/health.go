@@ -103,6 +103,8 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 		findings = append(findings, Interruption().WithRemedy("%s", finishingRemedy(t, dryRun)))
 	case t.CutShortBy == record.ByTimeout:
 		findings = append(findings, timeoutFinding(t, dryRun))
+	case t.CutShortBy == record.ByLedger && t.Error != "":
+		findings = append(findings, failureFinding(t).WithRemedy("Check that the ledger works and has room. %s", finishingRemedy(t, dryRun)))
 	case t.Error != "":
 		findings = append(findings, failureFinding(t))
 	}
@@ -153,9 +155,11 @@ func finishingRemedy(t record.Target, dryRun bool) string {
 		return "Repeat the dry run."
 	case !t.MayBeRepeated():
 		return "Wait for the next scheduled apply. An apply before then could repeat the commands that the script has already sent."
+	case t.Mode == "" || t.PolicyFile != "": // an operator has named the policy or the saved plan
+		return "To finish the work, repeat the command. If it has applied a saved plan, make a new plan first."
 	}
-	return "The next apply finishes the work. To finish it now, run `mqhk run --target {target} --apply`, " +
-		"unless a script of yours must not send its commands twice in a day."
+	return "The next apply finishes the work. To finish it now, run `mqhk run --target {target} --policy " + t.Policy + " --apply`. " +
+		"If the policy has a script, that command runs the script again too."
 }
 
 func failureFinding(t record.Target) finding.Finding {
@@ -204,10 +208,11 @@ func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
-	isExplained := t.Error != "" || t.CutShortBy == record.BySignal || t.CutShortBy == record.ByTimeout || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked()
+	isExplained := t.Error != "" || t.CutShortBy != "" || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked()
 	var unsuccessful []record.Action
 	for _, a := range t.Actions {
-		if a.Outcome == sdk.Done || t.Withheld(a) || isExplained && notStarted(a) {
+		isRunning := func(f finding.Finding) bool { return f.WaitsForCommand() && f.Object == a.Object }
+		if a.Outcome == sdk.Done || t.Withheld(a) || notStarted(a) && (isExplained || slices.ContainsFunc(t.Findings, isRunning)) {
 			continue
 		}
 		unsuccessful = append(unsuccessful, a)
@@ -234,12 +239,13 @@ func actionFindings(t record.Target) []finding.Finding {
 		first := actions[0]
 		severity := finding.Critical
 		result := "with unknown outcome"
-		if notStarted(first) {
+		switch {
+		case notStarted(first):
 			severity = finding.Warning
 			result = "skipped"
-		} else if first.Outcome == sdk.Failed {
+		case first.Outcome == sdk.Failed:
 			result = "failed"
-		} else if t.CutShortBy == record.BySignal { // mqhk has stopped waiting for it
+		case t.CutShortBy == record.BySignal: // mqhk has stopped waiting for it
 			severity = finding.Warning
 		}
 		separator := ":"

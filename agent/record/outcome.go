@@ -152,17 +152,14 @@ func (t Target) ActionsComplete(dryRun bool) bool {
 // Withheld reports whether an action was left out on purpose, which does not fail the run. That is so if:
 //   - the task's allow list does not include it;
 //   - the run has stopped for a hold, a note or a restore;
-//   - the system still uses a segment, or has a unit of work open;
-//   - a command of an earlier run may still be running.
+//   - the system still uses a segment, or has a unit of work open.
 func (t Target) Withheld(a Action) bool {
 	has := func(code finding.Code) bool { return finding.Has(t.Findings, code) }
 	switch a.Outcome {
 	case sdk.Planned:
 		return has(finding.StoppedOnRequest) || has(finding.OptInRequired)
 	case sdk.Skipped:
-		isRunning := func(f finding.Finding) bool { return f.WaitsForCommand() && f.Object == a.Object }
-		waitsForCommand := a.Kind == sdk.KindCommand && slices.ContainsFunc(t.Findings, isRunning)
-		return has(finding.StoppedOnRequest) || has(finding.DeletionRefused) || waitsForCommand
+		return has(finding.StoppedOnRequest) || has(finding.DeletionRefused)
 	case sdk.Retry:
 		return a.Kind == sdk.KindDelete || a.Kind == sdk.KindCommand
 	}

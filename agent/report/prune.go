@@ -48,7 +48,7 @@ func describePrune(alike []record.Prune) string {
 		parts = append(parts, "marked "+humanize.Count(sum.Marked, "copy")+" for later deletion")
 	}
 	if alike[0].CutShortBy == record.BySignal {
-		return humanize.List(append(parts, "was interrupted"))
+		return humanize.List(append(parts, "was not finished"))
 	}
 	if sum.Kept > 0 {
 		parts = append(parts, "kept "+humanize.Count(sum.Kept, "copy"))

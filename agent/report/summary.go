@@ -185,6 +185,8 @@ func (o overview) describeTotal() string {
 		return c.withAfterwards("", noun)
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
+	case o.DryRun && o.IsInterrupted():
+		return "the plan is incomplete"
 	case o.DryRun && wouldPrune(o.Record):
 		return "nothing would change, but an apply also prunes the store"
 	case o.DryRun:
@@ -281,7 +283,7 @@ const maxListed = 3
 const blocksDeletionNote = "This blocks deletion."
 
 // addProblems lists problems and skipped tasks. Unless inFull is set, it shortens long
-// lists, and a warning has its remedy only if it is the worst problem.
+// lists, and a warning has its remedy only if it is the worst problem, or says how to finish the run.
 func addProblems(d *document, problems []problem, skipped []record.Skipped, inFull bool) {
 	var items [][]cell
 	for i, p := range problems {
@@ -308,7 +310,7 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 				item = append(item, plain("Remedy: "+sentences))
 				item = append(item, instructionCells(finding.Paragraphs(instructions))...)
 			}
-		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || i == 0 && p.Severity == finding.Warning) {
+		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || p.Code == finding.RunStopped || i == 0 && p.Severity == finding.Warning) {
 			item = append(item, plain("Remedy: "+p.Remedy))
 			item = append(item, instructionCells(p.Instructions)...)
 		}

@@ -101,6 +101,11 @@ func (t *lockedTask) reconcile(ctx context.Context) error {
 	if found {
 		t.shared.forgetResponses() // they are older than these outcomes
 	}
+	for i, f := range findings {
+		if f.WaitsForCommand() && t.runner.Key == "" { // without an agent, no make-up run follows
+			findings[i].Severity = finding.Warning
+		}
+	}
 	t.result.addFindings(findings...)
 	return err
 }

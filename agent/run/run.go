@@ -272,6 +272,9 @@ func (r *runner) leaseJobs(ctx context.Context, jobs []job) (leased []job, skipp
 		}
 		var err error
 		j.lease, err = r.AcquireLease(ctx, claim)
+		if err == nil {
+			err = r.checkScriptMayRun(ctx, j)
+		}
 		if err == nil && r.Key != "" && len(jobs) == 1 && r.isApply() && j.mayApply() {
 			// Agents start the tasks of a target at the same time. The one that must wait records no run.
 			j.targetLease, err = r.LockTarget(ctx, j.target.Name, operation.TargetLease(j.target, j.task), j.name())

@@ -30,7 +30,7 @@ func (s *Session) Prune(ctx context.Context, options run.Options, storeName stri
 		ReadsAnything: s.readsAnythingIn, SameName: s.sameName(s.target),
 	}
 	var results []record.Prune
-	if !rec.DryRun {
+	if !rec.DryRun && ctx.Err() == nil {
 		results = s.pruneSelectedRetired(ctx, request)
 	}
 	watch, err := s.state.Ledger.Watch(ctx, s.target.Name)
@@ -249,6 +249,7 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 		alarm := ledger.Alarm{Command: ledger.PruneCommand, Code: finding.RunStopped, Target: s.target.Name, Store: task.Store, Error: failure.Error()}
 		s.recordResult(ctx, commandResult{alarms: []ledger.Alarm{alarm}})
 		f := monitor.Interruption().About(ledger.PruneCommand).WithRemedy("%s", monitor.InterruptedPruneRemedy(task.Store))
+		f.Message = "a signal interrupted the run before the prune was done"
 		reported.Findings = append(reported.Findings, f.CompleteRemedy(s.target))
 		return
 	}

@@ -124,7 +124,8 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 		pruneCtx = runCtx // the prunes are only recorded as cut short
 		err = context.Cause(runCtx)
 	}
-	if (err == nil || wasCutShort) && result.Run.Finished != "" && request.Apply && savedPlan == nil {
+	hasEnded := err == nil || wasCutShort || errors.Is(err, run.ErrNotRecorded) // in the last case, each prune is left out
+	if hasEnded && result.Run.Finished != "" && request.Apply && savedPlan == nil {
 		sess.pruneAfterApply(pruneCtx, &result)
 	}
 	return sess.withKnownLosses(context.WithoutCancel(ctx), result), classifyRunError(err)

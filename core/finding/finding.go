@@ -188,7 +188,7 @@ const LogManagement = "LogManagement"
 func (f Finding) WaitsForUnit() bool { return f.Code == ImagesNotRecorded && f.Object == ActiveLog }
 
 // WaitsForCommand reports whether f says that a command of an earlier run may still be running, and
-// that a later apply finds out its result without a person.
+// that an agent finds out its result in a make-up run.
 func (f Finding) WaitsForCommand() bool { return f.Code == OutcomeUnknown && f.Severity == Info }
 
 // Measurement is a measured value. Its zero value means that nothing was measured.

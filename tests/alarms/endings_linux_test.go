@@ -49,6 +49,9 @@ func TestStopDuringImages(t *testing.T) {
 					if history := n.do("history --limit 3") + n.do("status"); !strings.Contains(history, "unresolved") || len(n.undone(work)) == 0 {
 						t.Errorf("the images were sent again:\n%s", history)
 					}
+					if outcome := n.historyOf(map[string]string{"linux": "extents", "ibmi": "receivers"}[p.name]); outcome != record.Partial {
+						t.Errorf("the run without images is %s", outcome)
+					}
 				}
 				n.do(restarts[p.name])
 				n.do("sim advance --agent " + map[bool]string{true: "1m", false: "70m"}[isReboot])
@@ -61,10 +64,8 @@ func TestStopDuringImages(t *testing.T) {
 	}
 }
 
-// A signal comes during the first of a script's two commands. A repeat would clear the first queue again.
-func TestInterruptedScriptIsNotRepeated(t *testing.T) {
-	testrun.Integration(t)
-	t.Parallel()
+// newScriptNight returns a night with a script that clears two queues.
+func newScriptNight(t *testing.T) *night {
 	n := newNight(t, endingPlatforms[0], true)
 	n.write("plugins/clear", `#!/bin/sh
 echo 'PING QMGR' | runmqsc > /dev/null
@@ -87,6 +88,14 @@ policy "own" {
   }
 }`)
 	n.do("run --policy own")
+	return n
+}
+
+// A signal comes during the first of a script's two commands. A repeat would clear the first queue again.
+func TestInterruptedScriptIsNotRepeated(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	n := newScriptNight(t)
 	n.fault = signal
 	n.faultyStep = "1. runmqsc QM1 CLEAR QLOCAL('NEW1') end"
 	n.play()
@@ -111,53 +120,80 @@ func TestLedgerFullForAMoment(t *testing.T) {
 	t.Parallel()
 	_, work := playUndisturbed(t, endingPlatforms[0], true)
 	n := newNight(t, endingPlatforms[0], true)
+	oldExtents := work["extents"].removed
+	n.fillLedgerDuring("extents", "1. rcdmqimg -m QM1 -l -t all *", func() bool {
+		_, err := os.Stat(n.path(oldExtents[len(oldExtents)-1]))
+		return err != nil
+	})
+	if outcome := n.logged["extents"]; outcome != record.Interrupted {
+		t.Errorf("the first run is %s, want it interrupted", outcome)
+	}
+}
+
+// The ledger cannot record that a script has sent its second command. To the next attempt, that looks as if the
+// agent had been killed there.
+func TestUnrecordedScriptIsNotRepeated(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	n := newScriptNight(t)
+	n.fillLedgerDuring("clear", "1. runmqsc QM1 CLEAR QLOCAL('NEW2') end", func() bool {
+		return strings.Contains(n.do("? status"), "the agent does not repeat it") || n.hasReached("2. runmqsc QM1 CLEAR QLOCAL('NEW1') end")
+	})
+	if status := n.do("? status"); n.counts["runmqsc QM1 CLEAR QLOCAL('NEW1') end"] != 1 || !strings.Contains(status, "CRITICAL task-failed") {
+		t.Errorf("want one CLEAR of each queue, and an alarm; got %v\n%s", n.counts, status)
+	}
+}
+
+func (n *night) hasReached(step string) bool {
+	n.stepMu.Lock()
+	defer n.stepMu.Unlock()
+	return slices.Contains(n.steps, step)
+}
+
+// fillLedgerDuring plays the night until it is over. The disk of the ledger is full from a step of a task until
+// the run of that task has ended. Leases expire in real time, so this agent has a real clock, but waits less.
+func (n *night) fillLedgerDuring(task, step string, isOver func() bool) {
 	n.check(os.Rename(n.path("state"), n.path("earlier-state")))
 	unmount, err := harness.MountTmpfs(n.path("state"), 32<<10)
 	if err != nil {
-		t.Skip("cannot mount a file system:", err)
+		n.Skip("cannot mount a file system:", err)
 	}
-	t.Cleanup(unmount)
+	n.Cleanup(unmount)
 	n.check(copyPrivateDir(n.path("state"), n.path("earlier-state")))
 
 	fill := sync.OnceFunc(func() { _ = os.WriteFile(n.path("state/filler"), make([]byte, 32<<20), 0o600) }) // it cannot fit
-	ctx, stop := context.WithCancel(simconn.WithInterceptor(t.Context(), func(command string) error {
-		if strings.HasPrefix(command, "rcdmqimg") {
+	ctx, stop := context.WithCancel(simconn.WithInterceptor(n.Context(), func(command string) error {
+		err := n.step(command)
+		if n.hasReached(step) {
 			fill()
 		}
-		return nil
+		return err
 	}))
-	offset := time.Until(n.now().Add(time.Minute))
+	// The clock starts at its first use, so that even a slow start misses no task that has never been scheduled.
+	due := n.now().Add(time.Minute)
+	offset := sync.OnceValue(func() time.Duration { return time.Until(due) - 2*time.Second })
 	var agent sync.WaitGroup
 	defer agent.Wait()
 	defer stop()
 	agent.Go(func() {
 		err := daemon.With(ctx, n.app().Service(), service.Selection{}, func(d *daemon.Daemon) error {
-			d.LeaseTTL = 3 * time.Second
+			d.LeaseTTL = 10 * time.Second
 			d.FollowUp = nil
-			d.Clock.Now = func() time.Time { return time.Now().Add(offset).Round(0) }
+			d.Clock.Now = func() time.Time { return time.Now().Add(offset()).Round(0) }
 			d.Clock.After = func(delay time.Duration) <-chan time.Time { return time.After(delay / 10) }
 			return d.Serve(ctx)
 		})
 		if err != nil {
-			t.Error(err)
+			n.Error(err)
 		}
 	})
-
-	outcome := func() record.Outcome {
+	testrun.Until(n.T, "the first run has ended", func() bool {
 		n.stepMu.Lock()
 		defer n.stepMu.Unlock()
-		return n.logged["extents"]
-	}
-	testrun.Until(t, "the first run has ended", func() bool { return outcome() != "" })
-	if outcome() != record.Interrupted {
-		t.Fatalf("the run is %s, want it interrupted", outcome())
-	}
-	n.check(os.Remove(n.path("state/filler")))
-	oldExtents := work["extents"].removed
-	testrun.Until(t, "the agent has finished the work", func() bool {
-		_, err := os.Stat(n.path(oldExtents[len(oldExtents)-1]))
-		return err != nil
+		return n.logged[task] != ""
 	})
+	n.check(os.Remove(n.path("state/filler")))
+	testrun.Until(n.T, "the night is over", isOver)
 }
 
 // copyPrivateDir is like os.CopyFS, but only the owner has access to the copies.

@@ -422,7 +422,7 @@ func (n *night) Write(line []byte) (int, error) {
 		Outcome                         record.Outcome
 	}
 	if json.Unmarshal(line, &entry) != nil { // the error of the command
-		return len(line), nil //nolint:nilerr // it is no step
+		return len(line), nil
 	}
 	if entry.Msg == "action" {
 		return len(line), n.step("after " + entry.Action)

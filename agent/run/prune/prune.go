@@ -63,7 +63,7 @@ type Step string
 // The steps.
 const (
 	Keep   Step = "keep"
-	Mark   Step = "mark"
+	Mark   Step = ledger.MarkVerdict
 	Wait   Step = "wait" // it is marked, and its grace period has not ended
 	Delete Step = "delete"
 	Unmark Step = "unmark"

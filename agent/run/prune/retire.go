@@ -26,7 +26,7 @@ import (
 
 // The task names and modes of a retirement, and of its reversal, in the ledger.
 const (
-	RetireTask   = "retire"
+	RetireTask   = ledger.RetireMode
 	UnretireTask = "unretire"
 )
 

@@ -162,8 +162,7 @@ func (c *commands) do(ctx context.Context, command sentCommand) (sdk.Result, err
 	}
 	c.writer = nil
 	go func() { // Close would wait for the command, or end it
-		<-ended
-		_ = writer.Close() // the run has ended
+		_ = errors.Join(<-ended, writer.Close()) // the run has ended, so a later one finds the outcome
 	}()
 	return sdk.Result{}, operation.ErrGraceOver
 }

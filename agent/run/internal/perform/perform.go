@@ -134,6 +134,9 @@ type Round struct {
 func (p *Performer) Perform(ctx context.Context, round Round) (Outcomes, error) {
 	s := newSchedule(p.target, round.Approved.Actions())
 	err := p.performRound(ctx, round, s)
+	if err != nil && operation.CutShortBy(ctx) != "" {
+		s.skipAll(notAttempted(context.Cause(ctx)))
+	}
 	if err != nil {
 		s.skipAll(notAttempted(err))
 	}
@@ -390,7 +393,7 @@ func unknownOutcome(name string, intent ledger.OpenIntent, result Result) findin
 	if result.mayBeRunning {
 		return finding.ForTarget(name, finding.OutcomeUnknown, "run %s has sent %s, which may still be running", intent.Run, action.Command.Text).
 			About(action.Object).WithSeverity(finding.Info).
-			WithRemedy("No action needed, and do not repeat the command. A later apply checks its effect, and sends it again if it has ended without one.")
+			WithRemedy("Do not enter the command by hand. A later apply checks its effect, and sends it again if it has ended without one.")
 	}
 	return finding.ForTarget(name, finding.OutcomeUnknown, "run %s intended %s %s: %s", intent.Run, action.Kind, action.Object, result.Evidence).About(action.Object)
 }

@@ -246,8 +246,8 @@ func writeOpenActions(out *cliutil.Text, label string, actions []service.Unresol
 		first := group[0]
 		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
 		out.Printf("%s %s: %s %s, %s (run %s)\n", first.Target, label, first.Kind, objects, first.State, first.Run)
-		if first.Kind == sdk.KindCommand && first.State == sdk.Pending {
-			out.Printf("  mqhk is waiting for the result of: %s\n", report.Printable(first.Command))
+		if first.Kind == sdk.KindCommand {
+			out.Printf("  no result yet for: %s\n", report.Printable(first.Command))
 		}
 	}
 }
