@@ -664,3 +664,32 @@ func (n *night) checkSequel(work map[string]fileChanges) {
 		n.Errorf("afterwards, %v is left, and the alarms are %q\n%s\n%s", undone, n.alarms(chat), n.do("? status"), n.do("history --limit 8"))
 	}
 }
+
+// The printed command finishes the work at once, and ends the alarm.
+func TestRemedyFinishesNight(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	p := endingPlatforms[0]
+	for name, test := range map[string]struct {
+		hasAgent bool
+		fault    fault
+		step     string
+	}{
+		"signal":           {false, signal, `^rcdmqimg`},
+		"signal, in prune": {false, signal, `^after save-configuration`},
+		"timeout":          {true, timeout, `^rcdmqimg`},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			steps, work := playUndisturbed(t, p, test.hasAgent)
+			n := newNight(t, p, test.hasAgent)
+			n.fault = test.fault
+			n.faultyStep = findStep(t, steps, test.step)
+			n.play()
+			n.do("follow; status --fail-on warning")
+			if undone := n.undone(work); len(undone) > 0 {
+				t.Errorf("%v is left", undone)
+			}
+		})
+	}
+}
