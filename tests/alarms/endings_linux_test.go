@@ -120,7 +120,7 @@ func TestLedgerFullForAMoment(t *testing.T) {
 	t.Parallel()
 	_, work := playUndisturbed(t, endingPlatforms[0], true)
 	n := newNight(t, endingPlatforms[0], true)
-	oldExtents := work["extents"].removed
+	oldExtents := slices.DeleteFunc(work["extents"].removed, func(name string) bool { return strings.HasPrefix(name, imagesFile) })
 	n.fillLedgerDuring("extents", "1. rcdmqimg -m QM1 -l -t all *", func() bool {
 		_, err := os.Stat(n.path(oldExtents[len(oldExtents)-1]))
 		return err != nil

@@ -86,6 +86,7 @@ const (
 	pruneTask    = "store-prune-vault"
 	backupTask   = "structures"
 	backupFile   = "structure backup "
+	imagesFile   = "media images in "
 	copyFile     = "copy of "
 	archivesTask = "archives"
 	versionFile  = "configuration version "
@@ -102,7 +103,7 @@ var endingPlatforms = []endingPlatform{{
 	steps:  regexp.MustCompile(``),
 	sample: []string{`^rcdmqimg`, `^dmpmqcfg`, `^after save-configuration`},
 	work: map[string]*regexp.Regexp{
-		"extents":       regexp.MustCompile(`/active/S\d+\.LOG$`),
+		"extents":       regexp.MustCompile(`/active/S\d+\.LOG$|^` + imagesFile),
 		"diagnostics":   regexp.MustCompile(`\.(FDC|TRC)$`),
 		"configuration": regexp.MustCompile(`^` + versionFile),
 		pruneTask:       regexp.MustCompile(`^` + copyFile),
@@ -115,7 +116,7 @@ var endingPlatforms = []endingPlatform{{
 	steps:  regexp.MustCompile(`^(CHGJRN|RCDMQMIMG|SAVOBJ|DLTJRNRCV|DISPLAY QMSTATUS)`),
 	sample: []string{`^RCDMQMIMG`},
 	work: map[string]*regexp.Regexp{
-		"receivers": regexp.MustCompile(`\.JRNRCV$`),
+		"receivers": regexp.MustCompile(`\.JRNRCV$|^` + imagesFile),
 		pruneTask:   regexp.MustCompile(`^` + copyFile),
 	},
 }, {
@@ -308,11 +309,13 @@ func (n *night) runNight() {
 var (
 	documentManifest = regexp.MustCompile(`^vault/QM1\.docs/.*CONFIGURATION.*\.json$`)
 	copyManifest     = regexp.MustCompile(`^vault/QM1\.qm/.*(S\d{7}|AMQA\d{6}).*\.json$`)
+	mediaPoint       = regexp.MustCompile(`"media": (?:\{\s*"receiver": )?"(\w+)`)
 	backupStart      = regexp.MustCompile(`BKUPSRBA\(.*?\)`)
 )
 
 // listFiles returns the files of the site. It adds names that are the same at each site with the same
-// history: for the copies, the versions of the configuration, and the structure backups, which are in the log.
+// history: for the copies, the versions of the configuration, and the media images and structure backups,
+// which are in the log.
 func (n *night) listFiles() map[string]bool {
 	files := map[string]bool{}
 	versions := 0
@@ -327,6 +330,9 @@ func (n *night) listFiles() map[string]bool {
 		}
 		return err
 	}))
+	if match := mediaPoint.FindStringSubmatch(n.do("sim status --format json")); match != nil {
+		files[imagesFile+match[1]] = true
+	}
 	if n.platform.work[backupTask] != nil {
 		backups := n.do(`sim mqsc QM01 "DISPLAY CFSTATUS(*) TYPE(BACKUP)"`)
 		for _, start := range backupStart.FindAllString(backups, -1) {
