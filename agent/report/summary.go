@@ -82,6 +82,8 @@ func (o overview) headline() (mode string, result cell) {
 	switch {
 	case len(o.targets) == 0:
 		return mode, styled(toneWarning, "no targets.")
+	case o.DryRun && o.IsInterrupted():
+		text = "the plan is incomplete"
 	case o.hasAlternatives:
 		text = "comparison of policies"
 	case isFirstRun(o.Record):
@@ -185,8 +187,6 @@ func (o overview) describeTotal() string {
 		return c.withAfterwards("", noun)
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
-	case o.DryRun && o.IsInterrupted():
-		return "the plan is incomplete"
 	case o.DryRun && wouldPrune(o.Record):
 		return "nothing would change, but an apply also prunes the store"
 	case o.DryRun:
