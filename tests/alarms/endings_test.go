@@ -409,7 +409,7 @@ func (n *night) step(text string) error {
 		n.cancel()
 		n.expire()
 		n.stepMu.Unlock()
-		<-n.runEnded
+		testrun.Receive(n.T, n.runEnded)
 		n.stepMu.Lock()
 		return errors.New("the command was killed")
 	case failure:

@@ -324,7 +324,8 @@ func (h *installedHost) refusePasswords() {
 	}
 
 	h.write("password/QM1", "changed")
-	h.run(0, `Check "mq_user", "mq_password"`, "run", "--target", "QM1", "--apply", "--fail-on", "never")
+	// The run is partial, because it cannot save the configuration without the password.
+	h.run(3, `Check "mq_user", "mq_password"`, "run", "--target", "QM1", "--apply", "--fail-on", "never")
 	if refused := h.read(h.dir + "/refused"); refused != "mqadmin\n" {
 		h.Errorf("a wrong password was sent more than once:\n%s", refused)
 	}

@@ -247,7 +247,7 @@ func writeOpenActions(out *cliutil.Text, label string, actions []service.Unresol
 		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
 		out.Printf("%s %s: %s %s, %s (run %s)\n", first.Target, label, first.Kind, objects, first.State, first.Run)
 		if first.Kind == sdk.KindCommand {
-			out.Printf("  no result yet for: %s\n", report.Printable(first.Command))
+			out.Printf("%s has no result yet for: %s\n", first.Target, report.Printable(first.Command))
 		}
 	}
 }
