@@ -31,8 +31,8 @@ type Run struct {
 	SimulatedAt time.Time `json:"-"`
 }
 
-// Runs returns the runs in l that match filter, newest first. If the filter names a target, the
-// counts and totals are those of that target.
+// Runs returns the runs in l that match filter, newest first. If the filter names targets, the
+// counts and totals are those of these targets.
 func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, error) {
 	runs, err := l.Runs(ctx, filter)
 	summaries := make([]Run, len(runs))
@@ -41,9 +41,9 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		if err != nil {
 			return nil, err
 		}
-		if filter.Target != "" {
-			rec = rec.Only(filter.Target)
-			r.Targets = slices.DeleteFunc(r.Targets, func(t ledger.TargetSummary) bool { return t.Target != filter.Target })
+		if names := filter.TargetNames(); len(names) > 0 {
+			rec = rec.Only(names...)
+			r.Targets = slices.DeleteFunc(r.Targets, func(t ledger.TargetSummary) bool { return !slices.Contains(names, t.Target) })
 		}
 		s := Run{Summary: r, Policies: []string{}, Tasks: []string{}, Targets: []string{}, Scheduled: rec.Run.Key != "", Trigger: rec.Run.Trigger}
 		for _, t := range r.Targets {

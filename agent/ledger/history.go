@@ -37,10 +37,19 @@ type TargetSummary struct {
 // Filter selects runs. The zero value selects all.
 type Filter struct {
 	Target, Task string         // the run includes this target and task
+	MoreTargets  []string       // any of these may take the place of Target
 	Outcome      record.Outcome // outcome of the whole run
 	Since, Until time.Time      // Since <= start time < Until
 	Before       string         // ID of a run; selects those that began earlier
 	Limit        int            // maximum number of runs; 0 means no limit
+}
+
+// TargetNames returns Target, if it is set, and MoreTargets.
+func (f Filter) TargetNames() []string {
+	if f.Target == "" {
+		return f.MoreTargets
+	}
+	return append([]string{f.Target}, f.MoreTargets...)
 }
 
 // whereClause returns the filter as an SQL condition and its arguments. The query must refer to
@@ -54,7 +63,11 @@ func (f Filter) whereClause() (string, []any) {
 			args = append(args, values...)
 		}
 	}
-	addIf(f.Target != "", "t.target = ?", f.Target)
+	var targets []any
+	for _, name := range f.TargetNames() {
+		targets = append(targets, name)
+	}
+	addIf(len(targets) > 0, "t.target IN ("+strings.TrimSuffix(strings.Repeat("?,", len(targets)), ",")+")", targets...)
 	addIf(f.Task != "", "t.task = ?", f.Task)
 	addIf(f.Before != "", "r.begin_seq < (SELECT begin_seq FROM run WHERE id = ?)", f.Before)
 	addIf(f.Outcome != "", "r.outcome = ?", f.Outcome)
@@ -67,7 +80,7 @@ func (f Filter) whereClause() (string, []any) {
 func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
 	where, args := filter.whereClause()
 	query := "SELECT r.begin_seq FROM run r"
-	if filter.Target != "" || filter.Task != "" {
+	if len(filter.TargetNames()) > 0 || filter.Task != "" {
 		query = "SELECT DISTINCT t.begin_seq FROM run_target t JOIN run r ON r.id = t.run"
 	}
 	query += " WHERE " + where
@@ -79,6 +92,11 @@ func (l *Ledger) Runs(ctx context.Context, filter Filter) ([]Summary, error) {
 		return nil, fmt.Errorf("reading the runs: %w", err)
 	}
 	return runs, nil
+}
+
+// TargetsWithRuns returns the sorted names of the targets of all recorded runs.
+func (l *Ledger) TargetsWithRuns(ctx context.Context) ([]string, error) {
+	return queryAll(ctx, l.db, scanText, "SELECT DISTINCT target FROM run_target ORDER BY 1")
 }
 
 // TaskRunIDs returns the IDs of the latest runs of a task on a target, newest first. IDs

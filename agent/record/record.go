@@ -45,12 +45,12 @@ func (r Record) IsSimulated() bool {
 	return len(r.Targets) > 0 && !slices.ContainsFunc(r.Targets, isReal)
 }
 
-// Only returns the part of the record that is about one target.
-func (r Record) Only(target string) Record {
-	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return t.Name != target })
-	r.Run.Skipped = slices.DeleteFunc(slices.Clone(r.Run.Skipped), func(s Skipped) bool { return s.Target != target })
-	r.Run.Released = slices.DeleteFunc(slices.Clone(r.Run.Released), func(end Released) bool { return end.Target != target })
-	isOther := func(name string) bool { return name != target }
+// Only returns the part of the record that is about the named targets.
+func (r Record) Only(targets ...string) Record {
+	isOther := func(name string) bool { return !slices.Contains(targets, name) }
+	r.Targets = slices.DeleteFunc(slices.Clone(r.Targets), func(t Target) bool { return isOther(t.Name) })
+	r.Run.Skipped = slices.DeleteFunc(slices.Clone(r.Run.Skipped), func(s Skipped) bool { return isOther(s.Target) })
+	r.Run.Released = slices.DeleteFunc(slices.Clone(r.Run.Released), func(end Released) bool { return isOther(end.Target) })
 	r.Run.Simulated = slices.DeleteFunc(slices.Clone(r.Run.Simulated), isOther)
 	r.Run.Transcripts = slices.DeleteFunc(slices.Clone(r.Run.Transcripts), isOther)
 	r.SumTotals()

@@ -222,6 +222,61 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]history.
 	return runs, err
 }
 
+// HistoryTargets returns the names of the targets that patterns select. Besides the configured
+// targets, these may be targets that only the ledger still knows. A pattern that matches nothing is an error.
+func (s *Service) HistoryTargets(ctx context.Context, patterns []string) ([]string, error) {
+	var all []mq.Target
+	if path, found := s.FindConfig(); found { // the history is also needed while the configuration is invalid
+		for _, t := range policies.LoadPartial(s.Checks(), path).Targets {
+			all = append(all, t.Target)
+		}
+	}
+	former, err := readLedger(ctx, s, func(l *ledger.Ledger) ([]mq.Target, error) { return formerTargets(ctx, l, all) })
+	if err != nil && !errors.Is(err, ledger.ErrNotExist) {
+		return nil, err
+	}
+	all = append(all, former...)
+	var names []string
+	for _, pattern := range patterns {
+		matched := matchTargets(all, pattern)
+		if len(matched) == 0 {
+			return nil, InvalidErrorf("no such run or target: %q matches none of %s", pattern, mq.JoinTargets(all))
+		}
+		for _, t := range matched {
+			names = appendNew(names, t.Name)
+		}
+	}
+	return names, nil
+}
+
+// formerTargets returns the targets that have runs in l but are not configured, each with the
+// platform of its latest run.
+func formerTargets(ctx context.Context, l *ledger.Ledger, configured []mq.Target) ([]mq.Target, error) {
+	names, err := l.TargetsWithRuns(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var former []mq.Target
+	for _, name := range names {
+		if name == "" || slices.ContainsFunc(configured, func(t mq.Target) bool { return t.Name == name }) {
+			continue
+		}
+		runs, err := l.Runs(ctx, ledger.Filter{Target: name, Limit: 1})
+		if err != nil {
+			return nil, err
+		}
+		target := mq.Target{Name: name}
+		for _, latest := range runs {
+			rec, _ := l.Run(ctx, latest.ID) // without a record, only the name matches
+			for _, t := range rec.Only(name).Targets {
+				target.Platform = mq.Platform(t.Platform)
+			}
+		}
+		former = append(former, target)
+	}
+	return former, nil
+}
+
 // Deletions returns what was deleted from the target and in the period of filter. An empty
 // list is evidence, so a missing or damaged ledger and an unknown target are errors.
 func (s *Service) Deletions(ctx context.Context, filter ledger.Filter) (ledger.DeletionList, error) {

@@ -20,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -347,6 +348,11 @@ func (s *Session) UnmatchedTasks() (names []string) {
 func NewRunID(now time.Time) string {
 	return fmt.Sprintf("%s-%06x", now.UTC().Format("20060102T150405.000Z"), rand.N(1<<24))
 }
+
+var runIDStart = lazyregexp.New(`^\d{8}T\d{6}\.`)
+
+// IsRunID reports whether text begins like a result of [NewRunID].
+func IsRunID(text string) bool { return runIDStart.MatchString(text) }
 
 // WarnUnmatchedTargets logs the targets that no task of the selected policies matches.
 func (s *Session) WarnUnmatchedTargets() {

@@ -28,6 +28,8 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
+const healthRunID = "20260528T000001.114Z-3fa2b1"
+
 const healthSite = `
 queue_manager "QM1" {
   platform = "multiplatforms"
@@ -154,7 +156,7 @@ func (c healthCase) check(t *testing.T) {
 	c.result.Name, c.result.Platform, c.result.Policy, c.result.Task = "QM1", "multiplatforms", "nightly", "logs"
 	c.result.Recovery.Readiness = cmp.Or(c.result.Recovery.Readiness, allReady)
 	rec := record.Record{Schema: record.Schema, Targets: []record.Target{c.result}, Run: record.Run{
-		ID: "run-1", Mode: "apply", Outcome: record.Done, Started: at.Format(time.RFC3339), Finished: at.Format(time.RFC3339),
+		ID: healthRunID, Mode: "apply", Outcome: record.Done, Started: at.Format(time.RFC3339), Finished: at.Format(time.RFC3339),
 	}}
 	l, err := ledger.Open(ctx, filepath.Join(a.StateDir, service.LedgerDirName), ledger.Options{Clock: func() time.Time { return at }})
 	must(err)
@@ -166,7 +168,7 @@ func (c healthCase) check(t *testing.T) {
 	if c.after != nil {
 		must(c.after(l, rec))
 	} else {
-		_, text := command("history", "run-1", "--format", "json")
+		_, text := command("history", healthRunID, "--format", "json")
 		shows("report", text, `"state": %q`)
 	}
 

@@ -27,18 +27,22 @@ func (a *app) historyCommand() *cobra.Command {
 	var period periodFlags
 	var verbose bool
 	cmd := &cobra.Command{
-		Use:         "history [RUN]",
+		Use:         "history [RUN] [TARGET]...",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "List recorded runs, or show the report of one run",
 		Long: `List the runs in the ledger, newest first. With a run ID, show the recorded
 report of that run, in any --format. A run ID begins with the start time in UTC.`,
-		Example: `  mqhk history --target ORDERS --outcome failed
+		Example: `  mqhk history ORDERS --outcome failed
   mqhk history --since 7d
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
-		Args: cobra.MaximumNArgs(1),
+		Args: cobra.ArbitraryArgs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			if len(args) == 1 {
-				return a.historyShow(cmd.Context(), args[0], filter.Target, verbose)
+			id, err := a.parseHistoryArgs(cmd.Context(), args, &filter)
+			if err != nil {
+				return err
+			}
+			if id != "" {
+				return a.historyShow(cmd.Context(), id, filter.TargetNames(), verbose)
 			}
 			if err := period.limit(&filter); err != nil {
 				return err
@@ -56,6 +60,26 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 	addVerboseFlag(cmd, &verbose)
 	cmd.AddCommand(a.historyDeletionsCommand(), a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
 	return cmd
+}
+
+// parseHistoryArgs returns the run ID among args, if any, and adds the targets that the other
+// arguments select to filter.
+func (a *app) parseHistoryArgs(ctx context.Context, args []string, filter *ledger.Filter) (id string, err error) {
+	var patterns []string
+	for _, arg := range args {
+		switch {
+		case !service.IsRunID(arg):
+			patterns = append(patterns, arg)
+		case id != "":
+			return "", cliutil.Usagef("unexpected argument %q: name only one run", arg)
+		default:
+			id = arg
+		}
+	}
+	if len(patterns) > 0 {
+		filter.MoreTargets, err = a.Service().HistoryTargets(ctx, patterns)
+	}
+	return id, err
 }
 
 // periodFlags are --since and --until.
@@ -78,7 +102,7 @@ func (p *periodFlags) limit(filter *ledger.Filter) error {
 }
 
 // historyShow prints the report of one recorded run.
-func (a *app) historyShow(ctx context.Context, id, target string, verbose bool) error {
+func (a *app) historyShow(ctx context.Context, id string, targets []string, verbose bool) error {
 	format, err := a.ReportFormat()
 	if err != nil {
 		return err
@@ -90,10 +114,10 @@ func (a *app) historyShow(ctx context.Context, id, target string, verbose bool) 
 	if record.Run.Mode == history.RestoreMode && format == report.Text {
 		return a.PrintText(record, func(out *cliutil.Text) { writeRestoreRecord(out, record, verbose) })
 	}
-	if target != "" {
-		record = record.Only(target)
+	if len(targets) > 0 {
+		record = record.Only(targets...)
 		if len(record.Targets) == 0 && len(record.Run.Skipped) == 0 {
-			return cliutil.Usagef("run %s has no target %q; omit --target to see its targets", id, target)
+			return cliutil.Usagef("run %s has no target %q; name only the run to see its targets", id, strings.Join(targets, ","))
 		}
 	}
 	return a.WriteReport(record, report.Options{Format: format, Verbose: verbose, Invocation: report.Invocation{Command: "history"}})

@@ -31,7 +31,7 @@ type planOptions struct {
 func (a *app) planCommand() *cobra.Command {
 	var opts planOptions
 	cmd := &cobra.Command{
-		Use:         "plan",
+		Use:         "plan [TARGET]...",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "Show what would be deleted, saved and kept, and why (dry run)",
 		Long: `Show what each policy would delete, save and keep on each target, and why. This is
@@ -53,9 +53,11 @@ no backup of the recovery window come first. The options are suggestions and are
 part of the plan.`,
 		Example: `  mqhk plan --policy conservative --transcript orders.mqt
   mqhk plan --policy conservative --policy aggressive --target 'ibmi/*' --format html > plan.html
-  mqhk plan --policy conservative --target QM1 --need 20GiB`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.plan(cmd.Context(), opts) },
+  mqhk plan QM1 --policy conservative --need 20GiB`,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.Targets = append(opts.Targets, args...)
+			return a.plan(cmd.Context(), opts)
+		},
 	}
 	a.addSelectionFlags(cmd, &opts.Selection)
 	cmd.Flags().StringVarP(&opts.output, "output", "o", "", "save the plan to `FILE` for mqhk run --plan; the file must not exist")

@@ -24,7 +24,7 @@ type runOptions struct {
 func (a *app) runCommand() *cobra.Command {
 	var opts runOptions
 	cmd := &cobra.Command{
-		Use:         "run",
+		Use:         "run [TARGET]...",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "Run policies once and record the result; a dry run without --apply",
 		Long: `Run the tasks of the policies on the targets, and record in the ledger what mqhk
@@ -59,10 +59,12 @@ minute. If work is left, the exit status is 130, and the next apply does that wo
 See docs/guides/going-live.md.`,
 		Example: `  mqhk run
   mqhk run --apply
-  mqhk run --policy conservative --target ORDERS --apply
+  mqhk run ORDERS --policy conservative --apply
   mqhk run --plan tonight.plan`,
-		Args: cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error { return a.run(cmd.Context(), opts) },
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.Targets = append(opts.Targets, args...)
+			return a.run(cmd.Context(), opts)
+		},
 	}
 	a.addSelectionFlags(cmd, &opts.Selection)
 	cmd.Flags().BoolVar(&opts.Apply, "apply", false, "let the tasks in mode apply perform their actions, including deletions")

@@ -35,7 +35,7 @@ type statusOptions struct {
 func (a *app) statusCommand() *cobra.Command {
 	var opts statusOptions
 	cmd := &cobra.Command{
-		Use:   "status",
+		Use:   "status [TARGET]...",
 		Short: "Show the health of each target, and what to do about its findings",
 		Long: `Show one row for each target, worst first, followed by holds, actions without a
 known outcome, the agents, and the problems, grouped by cause. The dashboard,
@@ -54,8 +54,8 @@ task in mode "apply" needs a successful apply; its dry runs do not count.
 With --max-age or --fail-on, the status is also critical if the ledger has no
 record of any run or agent.`,
 		Example: `  mqhk status --max-age 26h --fail-on warning`,
-		Args:    cobra.NoArgs,
-		RunE: func(cmd *cobra.Command, _ []string) error {
+		RunE: func(cmd *cobra.Command, args []string) error {
+			opts.Targets = append(opts.Targets, args...)
 			opts.isMonitor = opts.maxAge != "" || cmd.Flags().Changed("fail-on")
 			return a.status(cmd.Context(), opts)
 		},
