@@ -196,6 +196,13 @@ func openReadOnly(ctx context.Context, dir string, options Options) (*Ledger, er
 	return l, nil
 }
 
+// Exists reports whether dir has an SQLite ledger, or this host's head file of a shared ledger.
+func Exists(dir string) bool {
+	_, sqliteErr := os.Lstat(filepath.Join(dir, FileName))
+	_, sharedErr := os.Lstat(filepath.Join(dir, sharedHeadFileName))
+	return sqliteErr == nil || sharedErr == nil
+}
+
 // CheckFile returns an error if the SQLite file was moved, deleted or replaced after [Open].
 // This process would not see the holds that others add to a new file, so every write and
 // every check of a lease calls CheckFile.

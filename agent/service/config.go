@@ -1,10 +1,7 @@
 package service
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"slices"
@@ -19,10 +16,6 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
 )
-
-// DefaultConfigDir is the configuration directory that is looked for in the working
-// directory.
-const DefaultConfigDir = "mqhk.d"
 
 // Checks returns the validations for [policies.Load]: the schemas of the built-in
 // plugins, connections and stores, and the syntax of schedules.
@@ -60,30 +53,6 @@ func (s *Service) Checks() policies.Checks {
 	}
 }
 
-// FindConfig returns the configuration that was named, or else the first default directory
-// that exists.
-func (s *Service) FindConfig() (path string, found bool) {
-	if path := cmp.Or(s.ConfigPath, s.DefaultConfig); path != "" {
-		return path, true
-	}
-	candidates := []string{DefaultConfigDir}
-	if home, err := os.UserConfigDir(); err == nil {
-		candidates = append(candidates, filepath.Join(home, "mqhk"))
-	}
-	for _, dir := range candidates {
-		// Loading an unreadable directory reports the error.
-		if _, err := os.Stat(dir); isDir(dir) || err != nil && !errors.Is(err, fs.ErrNotExist) {
-			return dir, true
-		}
-	}
-	return "", false
-}
-
-func isDir(path string) bool {
-	info, err := os.Stat(path)
-	return err == nil && info.IsDir()
-}
-
 // lockFileDir returns the directory of the plugin lock file. configPath may be a
 // directory or a single file.
 func lockFileDir(configPath string) string {
@@ -112,6 +81,9 @@ func (s *Service) LoadConfigStrictly(paths ...string) (*policies.Configuration, 
 
 // loadConfigWith reads paths or, if there are none, the configuration.
 func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*policies.Configuration, error) {
+	if err := s.CheckConfigUser(); err != nil {
+		return nil, err
+	}
 	if path, ok := s.FindConfig(); ok {
 		lock, err := registry.ReadLock(lockFileDir(path))
 		if err != nil {

@@ -104,6 +104,9 @@ func (s *Service) openForEntry(ctx context.Context, source Source, name string) 
 // openFromLedger returns a session without a connection, or nil unless an earlier run has
 // observed the target.
 func (s *Service) openFromLedger(ctx context.Context, source Source, name string) *Session {
+	if s.CheckConfigUser() != nil { // the caller has the same error
+		return nil
+	}
 	scoped := *s
 	scoped.ignoreSimulatorState = source.Transcript != ""
 	if l := scoped.openOptionalLedger(ctx); l != nil {

@@ -1,13 +1,10 @@
 package service
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"os"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
 
@@ -15,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -24,60 +20,17 @@ import (
 // directory contains.
 const LedgerDirName = "ledger"
 
-// SimulatorStateDirName is the name of a subdirectory that "mqhk init --simulator" creates
-// in a configuration directory. If it exists, it is the default state directory, except
-// with --transcript. The ledger identifies targets by name alone, so each estate needs a
-// ledger of its own. This is not a setting, because holds must reach the right ledger even
-// if the configuration has syntax errors.
-const SimulatorStateDirName = "simulator-state"
-
-// SimulatorStateDir returns the configuration's own state directory, if it is in use.
-func (s *Service) SimulatorStateDir() (string, bool) {
-	config, ok := s.FindConfig()
-	dir := filepath.Join(lockFileDir(config), SimulatorStateDirName)
-	return dir, ok && s.StateDir == "" && !s.ignoreSimulatorState && isDir(dir)
-}
-
-// stateDir returns the state directory, and an error if another user can change it.
-func (s *Service) stateDir() (string, error) {
-	dir, err := s.findStateDir()
-	if err != nil {
-		return "", err
-	}
-	if err := acl.CheckWriters(dir); errors.As(err, new(*acl.AccessError)) { // opening the ledger reports other errors
-		return dir, InvalidErrorf("the state directory is not trusted: %w", err)
-	}
-	return dir, nil
-}
-
-// findStateDir returns the directory that was named, that of a simulator configuration, or
-// the user's state directory.
-func (s *Service) findStateDir() (string, error) {
-	if dir, ok := s.SimulatorStateDir(); ok {
-		return dir, nil
-	}
-	if dir := cmp.Or(s.StateDir, s.DefaultStateDir); dir != "" {
-		return dir, nil
-	}
-	// The XDG Base Directory Specification says to ignore a relative path.
-	if dir := os.Getenv("XDG_STATE_HOME"); filepath.IsAbs(dir) {
-		return filepath.Join(dir, "mqhk"), nil
-	}
-	if dir := os.Getenv("LocalAppData"); runtime.GOOS == "windows" && dir != "" {
-		return filepath.Join(dir, "mqhk"), nil
-	}
-	home, err := os.UserHomeDir()
-	if err != nil {
-		return "", InvalidErrorf("cannot find a state directory: name one with --state (%w)", err)
-	}
-	return filepath.Join(home, ".local", "state", "mqhk"), nil
-}
-
 // findLedger returns the ledger's directory and the options in the ledger block. It fails
 // instead of selecting SQLite if the ledger block cannot be read, because no agent would see
 // a hold in the wrong ledger.
 func (s *Service) findLedger() (dir string, options ledger.Options, err error) {
+	if err := s.CheckConfigUser(); err != nil {
+		return "", options, err
+	}
 	dir, err = s.stateDir()
+	if err == nil {
+		err = s.checkLedgerSwitch()
+	}
 	if path, found := s.FindConfig(); found && err == nil {
 		block, err := policies.LoadLedger(path)
 		if err != nil {

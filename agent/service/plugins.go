@@ -70,6 +70,9 @@ func scriptNames(list []policies.Policy) []string {
 }
 
 func (s *Service) loadUnchecked() (*policies.Configuration, error) {
+	if err := s.CheckConfigUser(); err != nil {
+		return nil, err
+	}
 	var paths []string
 	if path, ok := s.FindConfig(); ok {
 		paths = []string{path}

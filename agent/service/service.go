@@ -32,17 +32,19 @@ import (
 
 // Service performs operations on one configuration and one state directory.
 type Service struct {
-	// ConfigPath is the configuration directory or file. If it is empty,
-	// ./mqhk.d or the user's configuration directory is used, if either exists.
+	// ConfigPath is the configuration directory or file. If it is empty, the first
+	// that exists of ./mqhk.d, the user's configuration directory and the package's is used.
 	ConfigPath string
 
 	// StateDir is the directory that contains the ledger. If it is empty, the
-	// user's state directory is used; but see [SimulatorStateDirName].
+	// user's state directory is used; but see [SimulatorStateDirName] and [Package].
 	StateDir string
 
 	// DefaultConfig and DefaultStateDir, if set, replace the default directories. They come
 	// from the environment, so unlike StateDir they do not override a simulator's ledger.
 	DefaultConfig, DefaultStateDir string
+
+	Package Package
 
 	Version  string // of mqhk
 	Builtins Builtins

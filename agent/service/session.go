@@ -90,6 +90,9 @@ func (s *Service) NewAgentSession(ctx context.Context, selection Selection) (*Se
 
 // open starts an operation. It connects to no target or store.
 func (s *Service) open(ctx context.Context, selection Selection, flags openFlags) (_ *Session, err error) {
+	if err := s.CheckConfigUser(); err != nil { // even an emergency command would find no target
+		return nil, err
+	}
 	scoped := *s
 	scoped.ignoreSimulatorState = selection.Transcript != ""
 	fingerprint := s.ConfigFingerprint(selection.Policies) // before reading, so that a concurrent edit counts as a change

@@ -188,8 +188,7 @@ func (s *Session) configuredTargets(config *policies.Configuration, flags openFl
 		}
 	}
 	if len(all) == 0 {
-		return nil, nil, errors.New("there are no targets: run mqhk init (or mqhk init --simulator), " +
-			"or name a transcript with --transcript or a simulated estate with --estate")
+		return nil, nil, s.noTargetsError()
 	}
 	shared := &transports{estates: s.Estates}
 	shared.consoles.Ledger = s.attachedLedger
@@ -220,6 +219,15 @@ func (s *Session) configuredTargets(config *policies.Configuration, flags openFl
 		}
 		return conn, err
 	}, nil
+}
+
+func (s *Service) noTargetsError() error {
+	const message = "there are no targets: run mqhk init (or mqhk init --simulator), " +
+		"or name a transcript with --transcript or a simulated estate with --estate"
+	if _, found := s.FindConfig(); !found && isDir(s.Package.Config) {
+		return fmt.Errorf("%s; this command uses the targets in %s only with --config %[2]s", message, s.Package.Config)
+	}
+	return errors.New(message)
 }
 
 // skipOtherHosts removes the targets on other hosts, so that they are neither claimed nor

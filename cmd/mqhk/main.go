@@ -5,6 +5,7 @@ package main
 import (
 	"os"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
@@ -16,6 +17,6 @@ var release = ""
 
 func main() {
 	cliutil.LimitMemory()
-	build := cliutil.Build{Release: release, Builtins: builtin.Plugins(cliutil.Version(release))}
+	build := cliutil.Build{Release: release, Builtins: builtin.Plugins(cliutil.Version(release)), Package: service.SystemPackage()}
 	os.Exit(cli.Execute(build, os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
 }

@@ -26,6 +26,9 @@ const (
 // CheckPrivate returns an [*AccessError] if the ACL of path lets others read or change it.
 func CheckPrivate(path string) error { return check(path, readRights|writeRights, "read or change") }
 
+// Owner returns no owner. On Windows, only the ACL counts.
+func Owner(string) (name string, isCurrent bool) { return "", false }
+
 // CheckWriters returns an [*AccessError] if path exists and its ACL lets others change it. It
 // does not check the owner or the parent directories.
 func CheckWriters(path string) error {

@@ -38,6 +38,17 @@ func CheckWriters(path string) error {
 	return c.check(path)
 }
 
+// Owner returns the name of the user who owns path, and whether that is the current user. The
+// name is empty if path does not exist.
+func Owner(path string) (name string, isCurrent bool) {
+	info, err := os.Stat(path)
+	if err != nil {
+		return "", false
+	}
+	uid := int(info.Sys().(*syscall.Stat_t).Uid)
+	return userName(uid), uid == os.Geteuid()
+}
+
 func isInPod() bool { return os.Getenv("KUBERNETES_SERVICE_HOST") != "" }
 
 const (

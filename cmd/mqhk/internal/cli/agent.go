@@ -49,7 +49,7 @@ actions, records the runs, and exits with 0. When it starts again, it finishes
 their work. A second signal ends it at once. See docs/guides/scheduling.md.
 
 On Windows, the agent can run as a service. See docs/installing.md.`,
-		Example: `  mqhk agent --config /etc/mqhk --state /var/lib/mqhk --log-format json`,
+		Example: `  mqhk agent --log-format json`,
 		Args:    cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if webOptions.ConfigFile != "" && webOptions.Address == "" {

@@ -139,16 +139,20 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
-		PersistentPreRunE: func(*cobra.Command, []string) error {
-			return a.setUpLog()
+		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
+			if err := a.setUpLog(); err != nil {
+				return err
+			}
+			a.limitFallback(cmd, args)
+			return nil
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error { return cmd.Help() },
 	}
 	flags := root.PersistentFlags()
 	flags.StringVar(&a.ConfigPath, "config", "", "configuration `DIR` with policies, targets and stores "+
-		"(default $MQHK_CONFIG, else ./mqhk.d, else the user's configuration directory)")
+		"(default $MQHK_CONFIG, else ./mqhk.d, else the user's configuration directory, else /etc/mqhk)")
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
-		"(default that of a configuration from init --simulator, else $MQHK_STATE, else the user's state directory)")
+		"(default that of a configuration from init --simulator, else $MQHK_STATE, else /var/lib/mqhk for /etc/mqhk, else the user's state directory)")
 	flags.StringVar(&a.Format, "format", "text",
 		"output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv")
 	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")

@@ -61,6 +61,9 @@ a policy, or a file that contains one policy.`,
 // policyNames returns the policy names for shell completion, or nil if the configuration
 // is invalid.
 func (a *app) policyNames() []string {
+	if a.Service().CheckConfigUser() != nil { // the bundled policies remain
+		a.Package.OnlyIfNamed = true
+	}
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return nil

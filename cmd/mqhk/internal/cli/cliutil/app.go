@@ -59,7 +59,7 @@ func (a *App) ConfigDir() string {
 func (a *App) Service() *service.Service {
 	return &service.Service{
 		ConfigPath: a.ConfigPath, StateDir: a.StateDir, Version: Version(a.Release), Builtins: a.Builtins, Log: a.Log, Override: a.Override,
-		DefaultConfig: os.Getenv(EnvConfig), DefaultStateDir: os.Getenv(EnvState),
+		DefaultConfig: os.Getenv(EnvConfig), DefaultStateDir: os.Getenv(EnvState), Package: a.Package,
 		Hooks: service.Hooks{
 			InvalidConfig:    func(err error) { a.ReportError(err) },
 			TranscriptLoaded: tuneGCForTranscript,

@@ -8,10 +8,11 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 )
 
-// Build describes the program: its version and the plugins compiled into it.
+// Build describes the program: its version, the plugins compiled into it and its package's directories.
 type Build struct {
 	Release  string // version of a release build, such as 1.2.3; otherwise empty
 	Builtins service.Builtins
+	Package  service.Package // empty in tests
 }
 
 // latestVersion is the newest version in CHANGELOG.md.

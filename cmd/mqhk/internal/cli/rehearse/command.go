@@ -65,7 +65,7 @@ run or a recovery failed or a message was lost. See docs/guides/rehearse.md.`,
 		Example: `  mqhk rehearse --nights 90
   mqhk rehearse --platform ibmi --policy conservative --policy nightly
   mqhk rehearse --policy nightly --recovery-window 0d,7d,14d
-  mqhk rehearse --like QM1 --format html > rehearsal.html`,
+  mqhk rehearse --like QM1 --config /etc/mqhk --format html > rehearsal.html`,
 		Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error { return run(cmd.Context(), a, opts) },
 	}

@@ -37,7 +37,7 @@ issue. The exit status is 1 if a check failed.`,
 		Example: `  mqhk selftest
   mqhk selftest ssh://mqhk@mq1.example.com --sudo-user mqm
   mqhk selftest --container qm1 --yes
-  mqhk selftest ORDERS`,
+  mqhk selftest ORDERS --config /etc/mqhk`,
 		Args: cobra.MaximumNArgs(1),
 	}
 	hostFlags := setup.AddHostFlags(cmd)

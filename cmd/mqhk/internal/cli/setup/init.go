@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/demo"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/policies"
@@ -77,9 +78,10 @@ func NewCommand(shared *cliutil.App, execute demo.ExecuteFunc) *cobra.Command {
 		Use:   "init",
 		Short: "Write a configuration for this host's queue managers, or for simulated ones",
 		Long: `Find the queue managers on this host (Linux, AIX or Windows) and write site.hcl
-and policy.hcl to ./mqhk.d, or to the directory named by --config. Run it as the
-user who will run mqhk, normally a member of group mqm. It changes no queue
-manager and never overwrites a configuration. Every run is a dry run until
+and policy.hcl. They go to /etc/mqhk if you own that directory and have no other
+configuration, and otherwise to ./mqhk.d or the directory named by --config.
+Run it as the user who will run mqhk, normally a member of group mqm. It changes no
+queue manager and never overwrites a configuration. Every run is a dry run until
 you set mode = "apply" in policy.hcl. If you back up queue manager data, first set
 recovery_window there; see docs/guides/backups.md.
 
@@ -91,7 +93,7 @@ With --simulator, no IBM MQ is needed: init creates a simulated estate with
 IBM i, Linux and z/OS systems and a day of history. Its runs, holds and notes are
 recorded in the configuration directory, apart from those of real targets.`,
 		Example: `  mqhk init
-  mqhk init --config /etc/mqhk --bin /opt/mqm94/bin
+  mqhk init --bin /opt/mqm94/bin
   mqhk init --mq-user mqadmin --mq-password-file /etc/mqhk/mq-password.txt
   mqhk init --simulator`,
 		Args: cobra.NoArgs,
@@ -136,10 +138,15 @@ func (a *app) checkFlags(isSet func(string) bool) error {
 }
 
 func (a *app) run(ctx context.Context) error {
+	svc := a.Service()
+	if _, isOwn := acl.Owner(a.Package.Config); isOwn && svc.FallsBackToPackage() {
+		a.ConfigPath = a.Package.Config
+	}
 	if err := checkUnconfigured(a.ConfigDir()); err != nil {
 		return err
 	}
-	previous, hasPrevious := a.Service().FindConfig()
+	previous, hasPrevious := svc.FindConfig()
+	hidesPackage := a.ConfigPath == "" && svc.FallsBackToPackage()
 	configure := a.configureHost
 	if a.simulator {
 		configure = a.configureSimulator
@@ -157,7 +164,11 @@ func (a *app) run(ctx context.Context) error {
 		}
 		return err
 	}
-	if hasPrevious && previous != a.ConfigDir() {
+	if hidesPackage {
+		owner, _ := acl.Owner(previous)
+		a.Log.Warn("the service does not read the new configuration; to write the service's, run mqhk init as the owner of its directory",
+			"directory", previous, "owner", owner)
+	} else if hasPrevious && previous != a.ConfigDir() {
 		a.Log.Warn("in this directory, mqhk now uses the new configuration instead of your existing one", "existing", previous)
 	}
 	r.Next = a.nextSteps()
@@ -230,7 +241,18 @@ func (a *app) nextSteps() []step {
 		return " " + name + " " + word
 	}
 	defaultConfig := cmp.Or(os.Getenv(cliutil.EnvConfig), service.DefaultConfigDir)
-	flags := flag("--config", a.ConfigPath, defaultConfig) + flag("--state", a.StateDir, "")
+	configFlag := flag("--config", a.ConfigPath, defaultConfig)
+	stateFlag := flag("--state", a.StateDir, "")
+	if svc := a.Service(); svc.UsesPackage() {
+		if svc.DefaultStateDir == "" && service.IsSameDir(a.StateDir, a.Package.State) {
+			stateFlag = ""
+		}
+		svc.ConfigPath = ""
+		if svc.UsesPackage() {
+			configFlag = ""
+		}
+	}
+	flags := configFlag + stateFlag
 	second := step{"mqhk target check" + flags, "check that this user has the access that mqhk needs"}
 	if a.simulator {
 		second = step{"mqhk sim advance 24h --agent" + flag("--estate", a.estate, defaultEstateDir) + flags, "run the policy for a simulated day"}
