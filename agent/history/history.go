@@ -1,4 +1,7 @@
 // Package history summarizes the runs that a ledger has recorded.
+//
+// A run is "idle" if it has succeeded and changed nothing. A dry run is idle only if an apply
+// would change nothing either.
 package history
 
 import (
@@ -8,6 +11,8 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
 // RestoreMode is the run mode under which the ledger records a restore.
@@ -29,6 +34,10 @@ type Run struct {
 	// their clock, or zero if the run did not read it.
 	Simulated   bool      `json:"-"`
 	SimulatedAt time.Time `json:"-"`
+	// HasPlannedChanges is set if a task that was only a dry run would change something.
+	HasPlannedChanges bool `json:"-"`
+
+	isIdle bool
 }
 
 // Runs returns the runs in l that match filter, newest first. If the filter names targets, the
@@ -59,12 +68,69 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		s.User = rec.Run.User
 		s.Simulated = rec.IsSimulated()
 		s.SimulatedAt, _ = time.Parse(time.RFC3339, rec.SimulatedTime())
+		s.HasPlannedChanges = slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return rec.IsDryRun(t) && hasChanges(t) })
+		s.isIdle = isIdle(rec, counts)
 		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
 			s.Done = &counts
 		}
 		summaries[i] = s
 	}
 	return summaries, err
+}
+
+// batchSize is the number of runs that RunsWithoutIdle reads at a time.
+const batchSize = 100
+
+// RunsWithoutIdle is like [Runs], but leaves out the idle runs, which do not count towards the limit
+// of filter. It returns how many it has left out before it reached that limit.
+func RunsWithoutIdle(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) (runs []Run, idle int, err error) {
+	limit := filter.Limit
+	filter.Limit = batchSize
+	runs = []Run{}
+	for {
+		batch, err := Runs(ctx, l, filter)
+		if err != nil {
+			return nil, 0, err
+		}
+		for _, r := range batch {
+			if r.isIdle {
+				idle++
+				continue
+			}
+			runs = append(runs, r)
+			if len(runs) == limit {
+				return runs, idle, nil
+			}
+		}
+		if len(batch) < batchSize {
+			return runs, idle, nil
+		}
+		filter.Before = batch[len(batch)-1].ID
+	}
+}
+
+func isIdle(rec record.Record, counts ActionCounts) bool {
+	switch {
+	case rec.Run.Outcome != record.Done && rec.Run.Outcome != record.Planned:
+		return false
+	case !slices.Contains([]string{"plan", "apply", "verify", ledger.PruneMode}, rec.Run.Mode):
+		return false // a restore or a retirement is an event in itself
+	case counts.Marked > 0:
+		return false
+	case slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun }):
+		return false
+	}
+	// A standby also blocks deletion, but only as info.
+	isBlock := func(f finding.Finding) bool { return f.BlocksDeletion && f.Severity > finding.Info }
+	return !slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		return hasChanges(t) || !rec.IsSuccess(t) || slices.ContainsFunc(t.Findings, isBlock)
+	})
+}
+
+// hasChanges reports whether a task has changed something, or has planned to.
+func hasChanges(t record.Target) bool {
+	isChange := func(a record.Action) bool { return a.Kind != sdk.KindAlert }
+	return slices.ContainsFunc(t.Actions, isChange) || t.GoesOn() || t.Totals.Eligible()+t.Totals.RemovedByMQ > 0
 }
 
 // appendNew appends item unless list contains it.

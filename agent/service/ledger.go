@@ -175,6 +175,19 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]history.
 	return runs, err
 }
 
+// HistoryWithoutIdle is like [Service.History], but only counts the idle runs; see [history.RunsWithoutIdle].
+func (s *Service) HistoryWithoutIdle(ctx context.Context, filter ledger.Filter) (runs []history.Run, idle int, err error) {
+	filter.Target = withoutPlatform(filter.Target)
+	runs, err = readLedger(ctx, s, func(l *ledger.Ledger) (listed []history.Run, err error) {
+		listed, idle, err = history.RunsWithoutIdle(ctx, l, filter)
+		return listed, err
+	})
+	if errors.Is(err, ledger.ErrNotExist) {
+		return nil, 0, nil
+	}
+	return runs, idle, err
+}
+
 // HistoryTargets returns the names of the targets that patterns select. Besides the configured
 // targets, these may be targets that only the ledger still knows. A pattern that matches nothing is an error.
 func (s *Service) HistoryTargets(ctx context.Context, patterns []string) ([]string, error) {

@@ -27,11 +27,11 @@ func TestRunExpiresOldRecords(t *testing.T) {
 	}
 	runs, err := l.Runs(t.Context(), ledger.Filter{Limit: 2})
 	f.Must(errors.Join(err, l.Close()))
-	f.Expect(0, runs[1].ID, "history")
+	f.Expect(0, runs[1].ID, "history", "--all")
 
 	harness.WriteFile(t, f.Path("mqhk.d", "ledger.hcl"), `ledger { retention = "30d" }`)
 	f.Run("run", "--policy", f.Policy)
-	if out := f.Run("history"); strings.Contains(out, runs[1].ID) {
+	if out := f.Run("history", "--all"); strings.Contains(out, runs[1].ID) {
 		t.Errorf("run %s did not expire:\n%s", runs[1].ID, out)
 	}
 	f.Run("history", "verify")

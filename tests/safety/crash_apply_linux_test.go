@@ -141,7 +141,7 @@ func TestBrokenPipe(t *testing.T) {
 			t.Errorf("%s: left behind: %v, %v", test.name, left, err)
 		}
 	}
-	if rows := ct.Run("history", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, string(record.Done)) {
+	if rows := ct.Run("history", "--all", "--limit", "1"); !strings.Contains(rows, " apply ") || !strings.Contains(rows, string(record.Done)) {
 		t.Errorf("the apply was not recorded: %s", rows)
 	}
 	ct.applyAndCheck()

@@ -397,7 +397,7 @@ func (c *cluster) checkCompletedOnce(nights int) {
 		ASSERT (SELECT count(*) FROM completed WHERE task NOT LIKE '%%(triggered)') = %d, 'a scheduled run was not completed exactly once';
 		ASSERT (SELECT count(*) FROM completed WHERE task = 'nightly/extents (triggered)') = %d, 'a missed apply was not made up exactly once';
 		END $$`, (nights+1)*len(clusterTargets)*len(clusterTasks), nights/len(clusterFaults)*len(clusterTargets)))
-	if history := c.mqhk("history --limit 10000"); strings.Contains(history, "skipped") {
+	if history := c.mqhk("history --all"); strings.Contains(history, "skipped") {
 		c.Errorf("the history has runs that were left to another agent:\n%s", history)
 	}
 	c.mqhk("history verify")

@@ -83,7 +83,7 @@ func (s *site) checkHistory() {
 	s.decode(s.must("history", "--limit", "0", "--format", "json"), &list)
 	s.checkRunList("history", list)
 
-	for line := range strings.Lines(s.must("history", "--limit", "0")) {
+	for line := range strings.Lines(s.must("history", "--all")) {
 		line = strings.TrimSpace(line)
 		fields := strings.Fields(line)
 		if len(fields) < 2 || fields[1] != "apply" {

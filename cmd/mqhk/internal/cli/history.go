@@ -25,13 +25,17 @@ import (
 func (a *app) historyCommand() *cobra.Command {
 	var filter ledger.Filter
 	var period periodFlags
-	var verbose bool
+	var verbose, all bool
 	cmd := &cobra.Command{
 		Use:         "history [RUN] [TARGET]...",
 		Annotations: map[string]string{annotationReport: ""},
 		Short:       "List recorded runs, or show the report of one run",
 		Long: `List the runs in the ledger, newest first. With a run ID, show the recorded
-report of that run, in any --format. A run ID begins with the start time in UTC.`,
+report of that run, in any --format. A run ID begins with the start time in UTC.
+
+The list leaves out the successful runs that changed nothing, and counts them in its
+last line. A dry run is listed if it would change something, or has found a critical
+problem. With --all, and in JSON, no run is left out.`,
 		Example: `  mqhk history ORDERS --outcome failed
   mqhk history --since 7d
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
@@ -47,15 +51,16 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 			if err := period.limit(&filter); err != nil {
 				return err
 			}
-			if !filter.Since.IsZero() && !cmd.Flags().Changed("limit") {
+			if (all || !filter.Since.IsZero()) && !cmd.Flags().Changed("limit") {
 				filter.Limit = 0
 			}
-			return a.historyList(cmd.Context(), filter)
+			return a.historyList(cmd.Context(), filter, all)
 		},
 	}
 	cmd.Flags().StringVar(&filter.Target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
 	cmd.Flags().StringVar((*string)(&filter.Outcome), "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
-	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all; with --since, all are listed unless it is set")
+	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all; with --since or --all, there is no limit unless it is set")
+	cmd.Flags().BoolVar(&all, "all", false, "also list the successful runs that changed nothing")
 	period.add(cmd)
 	addVerboseFlag(cmd, &verbose)
 	cmd.AddCommand(a.historyDeletionsCommand(), a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
@@ -123,8 +128,18 @@ func (a *app) historyShow(ctx context.Context, id string, targets []string, verb
 	return a.WriteReport(record, report.Options{Format: format, Verbose: verbose, Invocation: report.Invocation{Command: "history"}})
 }
 
-func (a *app) historyList(ctx context.Context, filter ledger.Filter) error {
-	runs, err := a.Service().History(ctx, filter)
+func (a *app) historyList(ctx context.Context, filter ledger.Filter, all bool) error {
+	format, err := a.ReportFormat()
+	if err != nil {
+		return err
+	}
+	var runs []history.Run
+	var idle int
+	if all || format != report.Text {
+		runs, err = a.Service().History(ctx, filter)
+	} else {
+		runs, idle, err = a.Service().HistoryWithoutIdle(ctx, filter)
+	}
 	if err != nil {
 		return err
 	}
@@ -135,16 +150,25 @@ func (a *app) historyList(ctx context.Context, filter ledger.Filter) error {
 			out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(location))
 			return
 		}
-		writeHistory(out, runs)
+		writeHistory(out, runs, idle)
 	})
 }
 
-// writeHistory writes a table with one row per run.
-func writeHistory(out *cliutil.Text, runs []history.Run) {
-	if len(runs) == 0 {
+// writeHistory writes a table with one row per run, and the number of idle runs that have no row.
+func writeHistory(out *cliutil.Text, runs []history.Run, idle int) {
+	if len(runs)+idle == 0 {
 		out.Printf("no matching runs\n")
 		return
 	}
+	if len(runs) > 0 {
+		out.Table(historyTable(runs))
+	}
+	if idle > 0 {
+		out.Printf("Not shown: %s that changed nothing. Add --all to list every run.\n", humanize.Count(idle, "successful run"))
+	}
+}
+
+func historyTable(runs []history.Run) *cliutil.Table {
 	var table cliutil.Table
 	table.Row("RUN", "MODE", "OUTCOME", "DURATION", "TARGETS", "POLICIES: RESULT")
 	for _, r := range runs {
@@ -161,7 +185,7 @@ func writeHistory(out *cliutil.Text, runs []history.Run) {
 			table.Detailf("triggered: %s", report.Printable(r.Trigger))
 		}
 	}
-	out.Table(&table)
+	return &table
 }
 
 // formatRunResult formats the last column of the history table.
@@ -188,6 +212,8 @@ func formatRunResult(r history.Run) string {
 		return fmt.Sprintf("%s: %s to delete, %d to mark", names, humanize.Count(counts.PlannedDeletes, "copy"), counts.Marked)
 	case r.Mode == prune.Task, r.Mode == prune.RetireTask:
 		return fmt.Sprintf("%s: %s deleted, %d marked", names, humanize.Count(counts.CompletedDeletes, "copy"), counts.Marked)
+	case r.Done != nil && r.HasPlannedChanges && counts.Completed+counts.Incomplete == 0:
+		return names + ": would make changes, but is in mode plan"
 	case r.Done != nil:
 		return names + ": " + formatApplyCounts(counts, r.Totals)
 	case r.Totals.Segments+r.Totals.Lost > 0:
