@@ -47,50 +47,31 @@ func upTo[N int | int64](exact, bound N, format func(N) string) string {
 	return "up to " + format(exact+bound)
 }
 
-// withAfterwards completes the description of a dry run's actions, which may be empty, with what an
-// apply may do after them. For example, "would record media images" becomes "would record media
+// withAfterwards joins the clauses for the actions, of which there may be none, and adds what an
+// apply may do after them. For example, "record media images" becomes "would record media
 // images, and then delete up to 7 extents (3.5 MiB)".
-func (c changes) withAfterwards(actions, noun string) string {
-	marked := c.marked
-	count := func(n, earlier int) string {
-		if earlier > 0 {
-			return "up to " + humanize.Count(n, "more "+noun)
-		}
-		return "up to " + humanize.Count(n, noun)
+func (c changes) withAfterwards(isDryRun bool, actions []string, noun string) string {
+	text := ""
+	if len(actions) > 0 {
+		text = verb(isDryRun, "would ", "") + humanize.List(actions)
 	}
 	var steps []string
+	then := ", and then "
 	if c.laterImages > 0 && c.images == 0 {
 		steps = append(steps, "record media images")
+		then = ", and may then "
 	}
-	verb := "then "
-	if len(steps) > 0 {
-		verb = "may then "
+	if !c.beginsRemoval() {
+		steps = append(steps, c.describeRemoval(isDryRun, noun)...)
 	}
 	switch {
-	case marked.Archive > 0 && marked.Delete > 0:
-		steps = append(steps, "archive up to "+humanize.Comma(marked.Archive))
-	case marked.Archive > 0:
-		steps = append(steps, "archive "+count(marked.Archive, c.archived))
-	}
-	if marked.Delete > 0 {
-		steps = append(steps, "delete "+count(marked.Delete, c.deleted))
-	}
-	text := actions
-	switch {
-	case len(steps) > 0 && actions == "":
+	case len(steps) > 0 && text == "":
 		text = "may " + humanize.List(steps)
 	case len(steps) > 0:
-		text += ", and " + verb + humanize.List(steps)
+		text += then + humanize.List(steps)
 	}
-	if marked.RemoveByMQ > 0 {
-		text = joinTexts("; ", text, "MQ may then remove "+count(marked.RemoveByMQ, marked.Delete))
-	}
-	switch {
-	case marked.BytesFreed == 0: // it is unknown
-	case marked.Delete > 0 && marked.RemoveByMQ > 0:
-		text += " (together " + humanize.Bytes(marked.BytesFreed) + ")"
-	default:
-		text += " (" + humanize.Bytes(marked.BytesFreed) + ")"
+	if c.marked.RemoveByMQ > 0 && !c.hasDeletions() {
+		text = joinTexts("; ", text, "MQ may then remove "+c.describeDeleted(noun))
 	}
 	return text
 }
@@ -98,6 +79,9 @@ func (c changes) withAfterwards(actions, noun string) string {
 // announcements returns a sentence for each thing that a run has to announce and no table shows.
 func (o overview) announcements() []string {
 	var sentences []string
+	if text := o.describeOtherChanges(); text != "" {
+		sentences = append(sentences, text)
+	}
 	add := func(applies func(record.Target) bool, describe func(plans []record.Target, targets string) string) {
 		plans := slices.DeleteFunc(slices.Clone(o.Targets), func(t record.Target) bool { return !applies(t) })
 		if len(plans) > 0 {

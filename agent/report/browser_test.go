@@ -9,6 +9,7 @@ import (
 	"github.com/chromedp/chromedp"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/browser"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -34,6 +35,15 @@ func TestBrowser(t *testing.T) {
 	b.Expect(listed, "QM2,QM1")
 	b.Do(chromedp.Click(chromedp.CSS("#fleet tr:not([hidden]) a")), chromedp.WaitVisible(chromedp.CSS(".target:target details[open]")))
 	b.Expect(`all(".target:target h3")[0].textContent`, "QM2")
+
+	// On a laptop, long names and figures do not push the column "Main problem" out of view.
+	wide := fleet(t)
+	wide.Targets[1].Name, wide.Targets[1].Policy = "PAYMENTS.PRODUCTION.EUROPE.QM1", "nightly-production"
+	wide.Targets[1].Findings = []finding.Finding{finding.New(finding.QueueManagerNotRunning, "it has ended")}
+	wide.Targets[2].Totals.Afterwards = record.MarkedTotals{RemoveByMQ: 1200, Archive: 1200, BytesFreed: 100 << 30}
+	b.Do(chromedp.EmulateViewport(1366, 768))
+	open(wide)
+	b.Expect(`all("#targets .scroll").map((e) => e.scrollWidth - e.clientWidth)`, "0")
 
 	b.Do(chromedp.EmulateViewport(375, 700))
 	for _, rec := range []record.Record{load(t, "qsg1"), hostile(t, "qsg1", 1, strings.Join(hostileFragments, ""))} {

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/report/chart"
@@ -109,6 +110,14 @@ func (d *document) addSubheading(text string) { d.add(block{Kind: subheadingBloc
 func (d *document) addParagraph(c cell)       { d.add(block{Kind: paragraphBlock, cell: c}) }
 func (d *document) addCode(lines ...string)   { d.add(block{Kind: codeBlock, Lines: lines}) }
 func (d *document) addBreak()                 { d.add(block{Kind: breakBlock}) }
+
+// citesManual reports whether a paragraph or a list names a page of the manual.
+func (d *document) citesManual() bool {
+	cites := func(c cell) bool { return CitesManual(c.Text) }
+	return slices.ContainsFunc(*d, func(b block) bool {
+		return cites(b.cell) || slices.ContainsFunc(slices.Concat(b.Items...), cites)
+	})
+}
 
 // addInstructions adds the instructions for an edit.
 func (d *document) addInstructions(instructions string) {

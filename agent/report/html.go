@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -45,6 +46,7 @@ func ParseTemplates() *template.Template {
 		"styleSheet":     func() template.CSS { return template.CSS(styleSheet) },
 		"script":         func() template.JS { return template.JS(pageScript) },
 		"securityPolicy": SecurityPolicy,
+		"manualLocation": func() string { return ManualLocation },
 		"recoverability": recoverabilityCell,
 	}).ParseFS(templateFiles, "html/*.tmpl"))
 }
@@ -241,17 +243,11 @@ func (o overview) keyFigures() []keyFigure {
 	least := slices.MaxFunc(o.targets, func(a, b target) int { return cmp.Compare(a.recoverable, b.recoverable) })
 	recovery := keyFigure{Label: "Recoverable", Value: capitalize(recoverabilityCell(least.recoverable).Text), Tone: recoverabilityCell(least.recoverable).Tone}
 	if len(o.targets) > 1 {
-		n := 0
-		for _, t := range o.targets {
-			if t.recoverable == monitor.Recoverable || t.recoverable == monitor.RecoverableAfterRestore {
-				n++
-			}
-		}
 		state.Note = o.describeStates()
-		recovery.Value = humanize.Comma(n) + " of " + humanize.Comma(len(o.targets))
+		recovery.Value, recovery.Note = o.countRecoverable()
 	}
 	if o.hasAlternatives { // they cannot be added up
-		recovery.Note = "under the weakest policy"
+		recovery.Note = joinTexts("; ", "under the weakest policy", recovery.Note)
 		return []keyFigure{state, recovery}
 	}
 	labels := []string{"Deleted", "Archived", "Space freed"}
@@ -273,6 +269,35 @@ func (o overview) keyFigures() []keyFigure {
 		{Label: labels[1], Value: upTo(total.archived, total.marked.Archive, humanize.Comma), Note: noun},
 		{Label: labels[2], Value: upTo(total.freed+total.fileBytes, total.marked.BytesFreed, humanize.Bytes), Note: "on the targets"},
 	}
+}
+
+// countRecoverable returns a figure such as "5 of 6", and a note about the targets to which the
+// question does not apply. A target whose tasks were all skipped counts as not recoverable.
+func (o overview) countRecoverable() (figure, note string) {
+	var recoverable, circular, notAssessed int
+	isCircular := func(p record.Target) bool { return finding.Has(p.Findings, finding.CircularLog) }
+	for _, t := range o.targets {
+		switch {
+		case t.recoverable == monitor.Recoverable, t.recoverable == monitor.RecoverableAfterRestore:
+			recoverable++
+		case t.recoverable != monitor.NotAssessed, len(t.plans) == 0:
+		case slices.ContainsFunc(t.plans, isCircular):
+			circular++
+		default:
+			notAssessed++
+		}
+	}
+	if circular > 0 {
+		note = humanize.Count(circular, "circular log") + " not counted"
+	}
+	if notAssessed > 0 {
+		note = joinTexts(", ", note, humanize.Comma(notAssessed)+" not assessed")
+	}
+	counted := len(o.targets) - circular - notAssessed
+	if counted == 0 {
+		return "-", note
+	}
+	return humanize.Comma(recoverable) + " of " + humanize.Comma(counted), note
 }
 
 // section builds the section of a target: for each task its charts, main table and commands, with

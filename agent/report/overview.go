@@ -142,6 +142,7 @@ type problem struct {
 
 	blocksOnlyMember bool // the other members of the group have deletes
 	namesUnit        bool // it is about a unit of work that media images could have rolled back
+	isRoutine        bool // see [finding.Finding.IsRoutine]
 }
 
 // occurrence is one message of a [problem], with the targets that have it.
@@ -159,6 +160,9 @@ func (p problem) Title() cell {
 // summaryProblems returns the problems that a summary shows.
 func (o overview) summaryProblems() []problem {
 	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
+		if p.isRoutine && len(o.targets) > 1 {
+			return true
+		}
 		explains := p.Code.Has(finding.ShownInSummary) || p.namesUnit
 		return p.Severity == finding.Info && p.Code != finding.ModePlan && !p.BlocksDeletion && (o.hasAlternatives || !explains)
 	})
@@ -196,7 +200,7 @@ func groupProblems(targets ...target) (problems []problem) {
 		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: remedy}
 	}
 	for _, alike := range repeat.Group(all, common) {
-		p := problem{Finding: common(alike[0])}
+		p := problem{Finding: common(alike[0]), isRoutine: alike[0].IsRoutine()}
 		p.blocksOnlyMember = p.BlocksDeletion && !slices.ContainsFunc(alike, func(f located) bool { return f.isBlocked || f.Object == "" })
 		p.namesUnit = slices.ContainsFunc(alike, func(f located) bool { return f.Object == finding.ActiveLog })
 		for _, same := range repeat.Group(alike, func(f located) string { return f.Remedy }) {

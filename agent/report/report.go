@@ -47,6 +47,12 @@ const (
 	MinimumWidth = 80
 )
 
+// ManualLocation is said once in an output that cites pages of the manual; see [CitesManual].
+const ManualLocation = "The package installs the pages docs/... of the manual in /usr/share/doc/mqhk/docs."
+
+// CitesManual reports whether text names a page of the manual, such as docs/disk-full.md.
+func CitesManual(text string) bool { return strings.Contains(text, " docs/") }
+
 // Options control how a record is rendered. The zero value selects a summary as
 // uncoloured text, [DefaultWidth] columns wide.
 type Options struct {

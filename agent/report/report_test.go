@@ -107,6 +107,36 @@ func TestBannerDoesNotTrustTheMode(t *testing.T) {
 	}
 }
 
+func TestRoutineNotices(t *testing.T) {
+	routine := finding.New(finding.DeletionSkipped, "the notice")
+	for name, test := range map[string]struct {
+		finding.Finding
+		isShown bool
+	}{
+		"routine":            {routine, false},
+		"standby":            {finding.New(finding.Standby, "the notice"), false},
+		"warning":            {routine.WithSeverity(finding.Warning), true},
+		"asks for an action": {routine.WithRemedy("Make a new plan."), true},
+		"hold":               {finding.New(finding.OnHold, "the notice"), true},
+	} {
+		rec := fleet(t)
+		rec.Targets[0].Findings = []finding.Finding{test.Finding}
+		if text := render(t, rec, Options{}); strings.Contains(text, "the notice") != test.isShown {
+			t.Errorf("%s: want shown=%t:\n%s", name, test.isShown, text)
+		}
+	}
+}
+
+func TestRecoverableCount(t *testing.T) {
+	rec := fleet(t)
+	rec.Targets[0].Findings = []finding.Finding{finding.New(finding.CircularLog, "the log is circular")}
+	rec.Run.Skipped = []record.Skipped{{Target: "LOCKED"}}
+	// ORDERS has lost a receiver, and nothing is known about LOCKED.
+	if figure, note := newOverview(rec, Invocation{}).countRecoverable(); figure != "2 of 4" || note != "1 circular log not counted" {
+		t.Errorf("got %q, %q", figure, note)
+	}
+}
+
 func TestHTMLSizeLimit(t *testing.T) {
 	rec := fleet(t)
 	limit := len(render(t, rec, Options{Format: HTML})) - 1

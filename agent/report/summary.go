@@ -57,6 +57,9 @@ func buildDocument(o overview, options Options) (d document) {
 		addFooter(&d, o.Record)
 		addSandboxes(&d, o.Run)
 	}
+	if d.citesManual() {
+		d.addParagraph(styled(toneDim, ManualLocation))
+	}
 	d.addParagraph(banner(o.Record))
 	addNextCommands(&d, o, options)
 	return d
@@ -124,67 +127,43 @@ func (o overview) total() (total changes) {
 	return total
 }
 
+// leadsWithDeletions reports whether the first line has only the deletions. With several targets,
+// a clause for each kind of action would make that line too long.
+func (o overview) leadsWithDeletions() bool {
+	return len(o.targets) > 1 && o.hasCounts() && !o.hasAlternatives && o.total().hasDeletions()
+}
+
+// describeOtherChanges returns a sentence with the changes that the first line leaves out, or "".
+func (o overview) describeOtherChanges() string {
+	c := o.total()
+	others := changes{other: c.other, images: c.images, backups: c.backups, laterImages: c.laterImages, archived: c.archived}
+	others.marked.Archive = c.marked.Archive
+	noun := commonNoun(o.Targets)
+	text := others.withAfterwards(o.DryRun, others.describeActions(o.DryRun, noun), noun)
+	if text == "" || !o.leadsWithDeletions() {
+		return ""
+	}
+	return "Besides the deletions, mqhk " + text + "."
+}
+
 // describeTotal describes what a run would change, or changed.
 func (o overview) describeTotal() string {
 	c := o.total()
 	noun := commonNoun(o.Targets)
-	prefix := ""
-	archive := "archived"
-	remove := "deleted"
-	run := "ran"
-	save := "saved"
-	release := "released"
-	recordImages := "recorded media images"
-	backUp := "backed up"
-	if o.DryRun {
-		prefix = "would "
-		archive = "archive"
-		remove = "delete"
-		run = "run"
-		save = "save"
-		release = "release"
-		recordImages = "record media images"
-		backUp = "back up"
+	if o.leadsWithDeletions() {
+		return verb(o.DryRun, "would delete ", "deleted ") + c.describeDeleted(noun)
 	}
-	var parts []string
-	if c.images > 0 {
-		parts = append(parts, recordImages)
-	}
-	if c.backups > 0 {
-		parts = append(parts, backUp+" "+humanize.Count(c.backups, "structure"))
-	}
-	if commands := c.other - c.images - c.backups; commands > 0 {
-		parts = append(parts, run+" "+humanize.Count(commands, "command"))
-	}
-	switch {
-	case c.archived > 0 && c.deleted > 0:
-		parts = append(parts, fmt.Sprintf("%s %d", archive, c.archived))
-	case c.archived > 0:
-		parts = append(parts, archive+" "+humanize.Count(c.archived, noun))
-	}
-	if c.deleted > 0 {
-		parts = append(parts, remove+" "+humanize.Count(c.deleted, noun))
-		if c.freed > 0 { // 0 means unknown
-			parts[len(parts)-1] += " (" + humanize.Bytes(c.freed) + ")"
-		}
-	}
-	if files := fmt.Sprintf("%s (%s)", humanize.Count(c.files, "file"), humanize.Bytes(c.fileBytes)); c.files > 0 && c.deleted > 0 {
-		parts = append(parts, files)
-	} else if c.files > 0 {
-		parts = append(parts, remove+" "+files)
-	}
+	actions := c.describeActions(o.DryRun, noun)
 	// A backup is routine, and must not hide that segments cannot be deleted.
-	if c.documents > 0 && len(parts)+c.waiting == 0 {
-		parts = append(parts, save+" "+humanize.Count(c.documents, "document")+" ("+abbreviateList(o.documentNames())+")")
+	if c.documents > 0 && len(actions)+c.waiting == 0 {
+		actions = append(actions, verb(o.DryRun, "save", "saved")+" "+humanize.Count(c.documents, "document")+" ("+abbreviateList(o.documentNames())+")")
 	}
-	if c.released > 0 && len(parts)+c.waiting == 0 {
-		parts = append(parts, release+" "+humanize.Count(c.released, noun)+" to MQ")
+	if c.released > 0 && len(actions)+c.waiting == 0 {
+		actions = append(actions, verb(o.DryRun, "release", "released")+" "+humanize.Count(c.released, noun)+" to MQ")
 	}
-	switch {
-	case len(parts) > 0:
-		return c.withAfterwards(prefix+humanize.List(parts), noun)
-	case c.laterImages > 0 || c.marked != record.MarkedTotals{}:
-		return c.withAfterwards("", noun)
+	switch text := c.withAfterwards(o.DryRun, actions, noun); {
+	case text != "":
+		return text
 	case c.waiting > 0:
 		return humanize.Count(c.waiting, noun) + " cannot be deleted yet"
 	case o.DryRun && wouldPrune(o.Record):
@@ -199,6 +178,78 @@ func (o overview) describeTotal() string {
 		return "there was nothing to do"
 	}
 	return "nothing was changed"
+}
+
+// verb chooses between the words for what a dry run would do, and those for what an apply did.
+func verb(isDryRun bool, planned, done string) string {
+	if isDryRun {
+		return planned
+	}
+	return done
+}
+
+// hasDeletions reports whether mqhk itself deletes, or may delete, a segment or another file.
+func (c changes) hasDeletions() bool { return c.deleted+c.files+c.marked.Delete > 0 }
+
+// beginsRemoval reports whether an action archives or deletes something. Otherwise that can
+// only happen afterwards.
+func (c changes) beginsRemoval() bool { return c.archived+c.deleted+c.files > 0 }
+
+// describeActions returns a clause for each kind of action, such as "record media images".
+func (c changes) describeActions(isDryRun bool, noun string) []string {
+	var clauses []string
+	if c.images > 0 {
+		clauses = append(clauses, verb(isDryRun, "record", "recorded")+" media images")
+	}
+	if c.backups > 0 {
+		clauses = append(clauses, verb(isDryRun, "back up", "backed up")+" "+humanize.Count(c.backups, "structure"))
+	}
+	if commands := c.other - c.images - c.backups; commands > 0 {
+		clauses = append(clauses, verb(isDryRun, "run", "ran")+" "+humanize.Count(commands, "command"))
+	}
+	if c.beginsRemoval() {
+		clauses = append(clauses, c.describeRemoval(isDryRun, noun)...)
+	}
+	return clauses
+}
+
+// describeRemoval returns a clause for all that is archived, and one for all that is deleted.
+// Both include the marked segments.
+func (c changes) describeRemoval(isDryRun bool, noun string) []string {
+	var clauses []string
+	if c.archived+c.marked.Archive > 0 {
+		count := func(n int) string { return humanize.Count(n, noun) }
+		if c.deleted+c.marked.Delete > 0 && c.files == 0 { // the next clause has the noun
+			count = humanize.Comma
+		}
+		clauses = append(clauses, verb(isDryRun, "archive", "archived")+" "+upTo(c.archived, c.marked.Archive, count))
+	}
+	if c.hasDeletions() {
+		clauses = append(clauses, verb(isDryRun, "delete", "deleted")+" "+c.describeDeleted(noun))
+	}
+	return clauses
+}
+
+// describeDeleted returns one figure for all that is deleted, such as "up to 7 extents (3.5 MiB)".
+// A sum of segments and other files would match no table, so together they have only a size.
+func (c changes) describeDeleted(noun string) string {
+	size := c.freed + c.fileBytes + c.marked.BytesFreed
+	segments := c.deleted + c.marked.Removed()
+	var text string
+	switch {
+	case segments == 0:
+		text = humanize.Count(c.files, "file") + " (" + humanize.Bytes(size) + ")"
+	case c.files > 0:
+		text = humanize.Bytes(size) + " of " + humanize.Plural(noun) + " and other files"
+	case size == 0: // it is unknown
+		text = humanize.Count(segments, noun)
+	default:
+		text = humanize.Count(segments, noun) + " (" + humanize.Bytes(size) + ")"
+	}
+	if c.marked.Removed() > 0 {
+		return "up to " + text
+	}
+	return text
 }
 
 // documentNames returns what the run saves, such as "configuration".

@@ -73,7 +73,7 @@ func (r *runner) readFileScope(ctx context.Context, j job, cache *querycache.Cac
 	files := fileScope{dataDir: data.Path, observed: view.Newest(), inodes: map[string]string{}}
 	if owner := r.fileOwner(j); owner != j.target.Name {
 		f := finding.ForTarget(j.target.Name, finding.DeletionSkipped, "the files of this host are handled with %s", owner)
-		files.findings = append(files.findings, f.WithRemedy("No action needed."))
+		files.findings = append(files.findings, f)
 		return files, nil
 	}
 	for _, kind := range []sdk.DirectoryKind{sdk.ErrorsDirectory, sdk.TraceDirectory} {

@@ -147,8 +147,9 @@ func (r *runner) honourOtherTasks(ctx context.Context, j job, plan *sdk.Plan, ca
 			return err
 		}
 		if kept := restrictFileDeletes(plan, deletedPaths(other)); kept > 0 {
-			plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.DeletionSkipped, "task %s/%s of %s keeps %s of this host",
-				t.Policy, t.Name, t.Target, humanize.Count(kept, "more file")).WithRemedy("No action needed. A file is deleted only when no task of the host keeps it."))
+			plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.DeletionSkipped,
+				"task %s/%s of %s keeps %s of this host; a file is deleted only when no task of the host keeps it",
+				t.Policy, t.Name, t.Target, humanize.Count(kept, "more file")))
 		}
 	}
 	return nil
@@ -270,7 +271,7 @@ func keepProtectedFiles(j job, files fileScope, plan *sdk.Plan) {
 	removeFiles(plan, protected)
 	f := finding.ForTarget(j.target.Name, finding.DeletionSkipped, "keeping %s that plugin %s names, such as %s, because mqhk never deletes or saves "+
 		"a log, queue, error log, key or configuration file", humanize.Count(len(protected), "file"), j.task.Plugin, slices.Min(slices.Collect(maps.Keys(protected))))
-	plan.Findings = append(plan.Findings, f.WithRemedy("No action needed."))
+	plan.Findings = append(plan.Findings, f)
 }
 
 // restrictFileDeletes keeps all files but the permitted paths, and returns how many it took out of

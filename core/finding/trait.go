@@ -51,6 +51,9 @@ const (
 	// ShownInSummary means that a short report shows the finding even as info. It says why mqhk
 	// deletes less than it could, what it does not check or cannot recover, or what else uses the disk.
 	ShownInSummary
+	// IsRoutine means that, as info, the finding says the same every night, and that the catalog's
+	// remedy asks for no action. See [Finding.IsRoutine].
+	IsRoutine
 	// WarnsIfLasting means that the finding is info at first, and a warning once three applies of
 	// the task have reported it about the same object.
 	WarnsIfLasting
@@ -102,6 +105,12 @@ func (f Finding) MayPreventRecovery() bool {
 		return f.Severity == Critical && isUnwritable && !strings.HasSuffix(f.Object, OtherDiskSuffix)
 	}
 	return f.Severity == Critical && f.Code.Has(MayPreventRecovery)
+}
+
+// IsRoutine reports whether a short report of several targets leaves f out. A finding with a remedy
+// of its own is not routine, because that remedy may ask for an action.
+func (f Finding) IsRoutine() bool {
+	return f.Severity == Info && f.Code.Has(IsRoutine) && f.Remedy == byCode()[f.Code].Remedy
 }
 
 // HidesSegments reports whether f may be why a segment seems to be lost.

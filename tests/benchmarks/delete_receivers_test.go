@@ -116,7 +116,7 @@ func BenchmarkDeleteTenThousand(b *testing.B) {
 			planTimes = append(planTimes, harness.Timed(func() { runCommand(binary, append([]string{"plan"}, flags...)...) }))
 			var output string
 			applyTimes = append(applyTimes, harness.Timed(func() {
-				output = runCommand(binary, append([]string{"run", "--apply", "--log-format", "json"}, flags...)...)
+				output = runCommand(binary, append([]string{"run", "--apply", "--log-level", "info", "--log-format", "json"}, flags...)...)
 			}))
 			deleteTimes = append(deleteTimes, actionsDuration(b, output, count))
 			left, err := filepath.Glob(filepath.Join(estate, "systems/SYS1/QSYS.LIB/QMORDERS.LIB/AMQA*"))

@@ -128,7 +128,7 @@ func BenchmarkDeleteHundredThousand(b *testing.B) {
 		s.run("sync", "-f", ".")
 		find := s.run("find", files, "-name", "S*.LOG", "-delete")
 		s.run("sync", "-f", ".")
-		apply := s.mqhk("run --policy unlimited --apply --log-format json")
+		apply := s.mqhk("run --policy unlimited --apply --log-level info --log-format json")
 		s.requireExtents(4)
 		metrics := compareTimes(apply, find)
 		metrics["actions-s"] = actionsDuration(b, apply.output, count).Seconds()

@@ -128,7 +128,7 @@ func BenchmarkDeleteFDCOverSSH(b *testing.B) {
 		h := newFDCHost(b, benchmarkRTT(), count)
 		h.mqhk("run") // the first run on a target is a dry run
 		var log string
-		apply := harness.Timed(func() { _, log = h.mqhk("run", "--apply", "--log-format", "json") })
+		apply := harness.Timed(func() { _, log = h.mqhk("run", "--apply", "--log-level", "info", "--log-format", "json") })
 		if left, err := os.ReadDir(h.errorsDir()); len(left) != 1 {
 			b.Fatalf("%d files remain (error: %v), want only the first", len(left), err)
 		}

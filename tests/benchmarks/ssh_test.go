@@ -154,7 +154,7 @@ func BenchmarkDeleteOverSSH(b *testing.B) {
 		h.mqhk("run") // the first run on a target is a dry run
 		before := len(h.server.Commands())
 		var log string
-		apply := harness.Timed(func() { _, log = h.mqhk("run", "--apply", "--log-format", "json") })
+		apply := harness.Timed(func() { _, log = h.mqhk("run", "--apply", "--log-level", "info", "--log-format", "json") })
 		h.checkExtentCount(h.logDir, 4)
 		b.ReportMetric(float64(len(h.server.Commands())-before), "commands")
 

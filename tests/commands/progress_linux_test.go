@@ -153,7 +153,7 @@ func TestProgressBars(t *testing.T) {
 	testrun.Integration(t)
 	tt := newTerminalTest(t)
 	tt.onPipe("run --policy fast-startup")
-	tt.expectBar("run --policy fast-startup --apply", "archiving QM1", false, 0, `^\d\d:\d\d:\d\d INF plan executed `)
+	tt.expectBar("run --policy fast-startup --apply --log-level info", "archiving QM1", false, 0, `^\d\d:\d\d:\d\d INF plan executed `)
 	tt.expectBar("archive verify", "verifying", false, 0, `\ASTORE .*\n.* verified$`)
 	tt.expectBar("archive restore QM1 S0000001.LOG..S0000003.LOG", "restoring QM1", false, 0, `\Adone +S0000001.LOG..S0000003.LOG \(3 segments\)`)
 	tt.expectBar("sim advance 3h --log-level debug", "simulating", false, 0, `(^\d\d:\d\d:\d\d DBG clock advanced .*\n){3}Simulated time`)
@@ -180,7 +180,7 @@ func TestProgressBarsEndAfterFailureAndInterrupt(t *testing.T) {
 	lock := filepath.Join(tt.dir, "vault", "QM1.qm", "lock")
 	tt.check(os.RemoveAll(lock))
 	tt.check(os.Mkdir(lock, 0o700))
-	tt.expectBar("run --policy fast-startup --apply", "archiving QM1", false, harness.ExitFailed,
+	tt.expectBar("run --policy fast-startup --apply --log-level info", "archiving QM1", false, harness.ExitFailed,
 		`\A\S+ WRN action .*outcome=failed .*\n(\S+ WRN actions? .*skipped.*\n){1,2}\S+ INF plan executed`)
 	tt.expectBar("sim advance 10000h", "simulating", true, harness.ExitInterrupted, `\A(\^C)?mqhk: interrupted$`)
 }

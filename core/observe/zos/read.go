@@ -220,7 +220,11 @@ func (r *reader) query(language mq.Language, queueManager, text string) ([]byte,
 	}
 	if noResponse, ok := errors.AsType[*mq.NoResponseError](err); ok && skippedChecks[noResponse.Needs] != "" {
 		r.group.Unsupported = append(r.group.Unsupported, language)
-		r.addFinding(finding.CheckSkipped, "%s", skippedChecks[noResponse.Needs])
+		f := finding.New(finding.CheckSkipped, "%s", skippedChecks[noResponse.Needs])
+		if noResponse.Needs == mq.NeedsZOSMF {
+			f = f.WithRemedy(`To let mqhk read the BSDS, the catalog and console messages, add connection "zosmf" beside "mqweb".`)
+		}
+		r.report(f)
 	}
 	return response.Body, err
 }

@@ -238,6 +238,9 @@ func (n *night) checkStore() {
 
 func (n *night) checkCommands(before, after sim.ManagerStatus) {
 	headline, _, _ := strings.Cut(n.text, "\n")
+	_, others, _ := strings.Cut(n.text, "\nBesides the deletions,") // with several targets
+	others, _, _ = strings.Cut(others, ".\n")
+	headline += strings.ReplaceAll(others, "\n", " ")
 	if strings.Contains(headline, "comparison of policies") {
 		headline = strings.ReplaceAll(n.text, "BACKUP CFSTRUCT", "back up")
 	}

@@ -137,17 +137,31 @@ type row map[string]string
 var (
 	deletedInHeadline  = regexp.MustCompile(`(?i)deleted ([\d,]+) (?:extent|receiver|log data set)s?(?: \((.*?)\))?`)
 	archivedInHeadline = regexp.MustCompile(`(?i)(?:archived|migrated) ([\d,]+)`)
+	mixtureInHeadline  = regexp.MustCompile(`(?i)deleted ([\d.]+ \w+) of [a-z ]+ and other files`)
 	filesInHeadline    = regexp.MustCompile(`([\d,]+) files? \((.*?)\)`)
 )
+
+// checkHeadline checks the one figure for all deletions. The tables have its parts.
+func (s *site) checkHeadline(view, headline string, run bookedRun) {
+	where := "run " + run.id
+	total := run.total()
+	if size := find(mixtureInHeadline, headline, 1); size != "" {
+		s.expect(view, "their size in the headline", where, s.parseAmount(size), total.allBytesFreed())
+	} else {
+		s.expect(view, "deleted segments in the headline", where, s.parseAmount(find(deletedInHeadline, headline, 1)), total.deleted)
+		s.expect(view, "their size in the headline", where, s.parseAmount(find(deletedInHeadline, headline, 2)), total.bytesFreed)
+		s.expect(view, "deleted files in the headline", where, s.parseAmount(find(filesInHeadline, headline, 1)), total.files)
+		s.expect(view, "their size in the headline", where, s.parseAmount(find(filesInHeadline, headline, 2)), total.fileBytes)
+	}
+	if hasOnlyDeletions := strings.Contains(headline, " targets: ") && total.deleted.plus(total.files).max > 0; !hasOnlyDeletions {
+		s.expect(view, "archived segments in the headline", where, s.parseAmount(find(archivedInHeadline, headline, 1)), total.archived)
+	}
+}
 
 func (s *site) checkDocument(view string, d document, run bookedRun) {
 	where := "run " + run.id
 	total := run.total()
-	s.expect(view, "deleted segments in the headline", where, s.parseAmount(find(deletedInHeadline, d.headline, 1)), total.deleted)
-	s.expect(view, "their size in the headline", where, s.parseAmount(find(deletedInHeadline, d.headline, 2)), total.bytesFreed)
-	s.expect(view, "archived segments in the headline", where, s.parseAmount(find(archivedInHeadline, d.headline, 1)), total.archived)
-	s.expect(view, "deleted files in the headline", where, s.parseAmount(find(filesInHeadline, d.headline, 1)), total.files)
-	s.expect(view, "their size in the headline", where, s.parseAmount(find(filesInHeadline, d.headline, 2)), total.fileBytes)
+	s.checkHeadline(view, d.headline, run)
 
 	var deleted, archived, removed amount
 	for _, r := range d.rows {

@@ -12,6 +12,7 @@ package perform
 import (
 	"context"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 	"time"
@@ -189,7 +190,12 @@ func (p *Performer) recheck(ctx context.Context, round Round, log *observedLog) 
 //     hour while the disk fills up.
 func (p *Performer) performAll(ctx context.Context, round Round, log *observedLog, s *schedule) error {
 	stopLogging := context.AfterFunc(ctx, func() {
-		p.target.Env.Log.InfoContext(ctx, "stopping; waiting for the current action to end", "target", p.target.name())
+		logger := p.target.Env.Log
+		level := slog.LevelInfo
+		if !logger.Enabled(ctx, level) { // as under mqhk run, where a person may otherwise press Ctrl-C again
+			level = slog.LevelWarn
+		}
+		logger.Log(ctx, level, "stopping; waiting for the current action to end", "target", p.target.name())
 	})
 	defer stopLogging()
 	for i, action := range s.actions {

@@ -16,6 +16,7 @@ import (
 
 	"github.com/spf13/cobra"
 
+	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/capacity"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/demo"
@@ -135,12 +136,14 @@ func (a *app) rootCommand() *cobra.Command {
 		Long: `Housekeeping for IBM MQ that never deletes a log needed for recovery.
 
 To start, run "mqhk init" on a host with queue managers, or "mqhk init --simulator"
-on any machine. Then run "mqhk plan", which changes nothing.`,
+on any machine. Then run "mqhk plan", which changes nothing.
+
+` + report.ManualLocation,
 		SilenceUsage:  true,
 		SilenceErrors: true,
 		Args:          cobra.NoArgs,
 		PersistentPreRunE: func(cmd *cobra.Command, args []string) error {
-			if err := a.setUpLog(); err != nil {
+			if err := a.setUpLog(cmd); err != nil {
 				return err
 			}
 			a.limitFallback(cmd, args)
@@ -155,7 +158,7 @@ on any machine. Then run "mqhk plan", which changes nothing.`,
 		"(default that of a configuration from init --simulator, else $MQHK_STATE, else /var/lib/mqhk for /etc/mqhk, else the user's state directory)")
 	flags.StringVar(&a.Format, "format", "text",
 		"output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv")
-	flags.StringVar(&a.logLevel, "log-level", "info", "minimum log `LEVEL`: debug, info, warn or error")
+	flags.StringVar(&a.logLevel, "log-level", "", "minimum log `LEVEL`: debug, info, warn or error (default warn for plan, run and history, else info)")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
 	a.addCommands(root)
@@ -207,10 +210,15 @@ func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.
 
 // setUpLog creates the logger from --log-level and --log-format. The log goes to standard
 // error, results to standard output.
-func (a *app) setUpLog() error {
-	var level slog.Level
-	if err := level.UnmarshalText([]byte(a.logLevel)); err != nil {
-		return cliutil.Usagef("invalid --log-level %q: use debug, info, warn or error", a.logLevel)
+func (a *app) setUpLog(cmd *cobra.Command) error {
+	level := slog.LevelInfo
+	if _, ok := cmd.Annotations[annotationReport]; ok {
+		level = slog.LevelWarn // the report says what was done
+	}
+	if a.logLevel != "" {
+		if err := level.UnmarshalText([]byte(a.logLevel)); err != nil {
+			return cliutil.Usagef("invalid --log-level %q: use debug, info, warn or error", a.logLevel)
+		}
 	}
 	switch a.logFormat {
 	case "tint":

@@ -280,6 +280,9 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 			writeEffects(out, f, verbose)
 		}
 	}
+	if slices.ContainsFunc(findings, func(f fleet.Finding) bool { return report.CitesManual(f.Remedy) }) {
+		out.Printf("\n%s\n", report.ManualLocation)
+	}
 }
 
 // describeRun names the run that reported a finding. The column OBSERVED has the time of the last
