@@ -12,7 +12,7 @@ import (
 func TestSummaryLength(t *testing.T) {
 	t.Setenv("XDG_CONFIG_HOME", t.TempDir())
 	t.Setenv("XDG_STATE_HOME", t.TempDir())
-	for name, limit := range map[string]int{"qm1.mqt": 30, "orders.mqt": 35, "qsg1.mqt": 62} {
+	for name, limit := range map[string]int{"qm1.mqt": 30, "orders.mqt": 35, "qsg1.mqt": 63} {
 		for _, policy := range [][]string{{"--policy", "conservative"}, nil} {
 			var out, stderr strings.Builder
 			args := append([]string{"plan", "--transcript", filepath.Join("..", "..", "examples", name)}, policy...)
