@@ -85,7 +85,8 @@ type Task struct {
 	sources       []Task             // of a store task: the tasks on whose targets it runs
 	inheritedFrom string             // the bundled policy from which extends copied the task, if any
 
-	hasExternalStore bool // mqhk cannot copy to its store
+	hasExternalStore  bool // mqhk cannot copy to its store
+	windowIsForTarget bool // a target block sets RecoveryWindow
 }
 
 // Limits restricts how much one run may delete.
@@ -105,8 +106,9 @@ func (t Task) RetentionRule() recovery.RetentionRule {
 		MaxDeletes: t.Limits.MaxDeletes,
 		MaxPercent: t.Limits.MaxPercent,
 
-		TrustErrorLog:  t.TrustErrorLog,
-		RecoveryWindow: t.RecoveryWindow,
+		TrustErrorLog:     t.TrustErrorLog,
+		RecoveryWindow:    t.RecoveryWindow,
+		WindowIsForTarget: t.windowIsForTarget,
 
 		DeletesUnlisted: t.Allow.Has(Capability{Kind: AllowDeleteUnlistedArchiveLogs}),
 	}

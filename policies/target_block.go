@@ -69,6 +69,11 @@ func (r *reader) readVariant(general Policy, target *block) Policy {
 	p.general = &general
 	second := reader{source: r.source, checks: r.checks, diags: new(Diagnostics)}
 	p = second.readBody(p, mergeTargetBlock(general, target))
+	for i, t := range p.Tasks {
+		own := target.find("task", t.Plugin, t.Name)
+		setsWindow := target.has("recovery_window") || own != nil && own.has("recovery_window")
+		p.Tasks[i].windowIsForTarget = setsWindow && t.RecoveryWindow > 0
+	}
 	for _, d := range *second.diags {
 		if !slices.Contains(*r.diags, d) { // the others are about the policy itself
 			*r.diags = append(*r.diags, d)

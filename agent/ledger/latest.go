@@ -3,9 +3,11 @@ package ledger
 import (
 	"context"
 	"database/sql"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 	"github.com/mqhk/mqhk/agent/record"
@@ -26,6 +28,41 @@ func (l *Ledger) LastSeq(ctx context.Context) (int64, error) {
 // [record.Record.Kind]. They never expire.
 func (l *Ledger) LatestRuns(ctx context.Context) ([]int64, error) {
 	return l.querySeqs(ctx, "SELECT DISTINCT finish_seq FROM latest_run ORDER BY 1")
+}
+
+// AppliesThatFreedLog returns the sequence numbers of the applies that have ended within a period before
+// now, and have deleted segments. It may return some other runs too, and some more than once.
+func (l *Ledger) AppliesThatFreedLog(ctx context.Context, now time.Time, period time.Duration) ([]int64, error) {
+	const margin = 24 * time.Hour // for the length of a run, and for a target whose clock is set
+	type row struct {
+		seq, observed  int64
+		target, totals string
+	}
+	scan := func(rows *sql.Rows) (r row, err error) {
+		err = rows.Scan(&r.seq, &r.observed, &r.target, &r.totals)
+		return r, err
+	}
+	rows, err := queryAll(ctx, l.db, scan, `SELECT r.finish_seq, t.observed, t.target, t.totals FROM run r JOIN run_target t ON t.run = r.id
+		WHERE r.started >= ? AND r.finished >= ? AND r.dry_run = ? AND t.observed <> 0 ORDER BY r.finish_seq DESC`,
+		toNanos(now.Add(-period-margin)), toNanos(now.Add(-period)), false)
+	if err != nil {
+		return nil, fmt.Errorf("listing the recent applies: %w", err)
+	}
+	var seqs []int64
+	lastObserved := map[string]int64{}
+	for _, r := range rows {
+		if lastObserved[r.target] == 0 {
+			lastObserved[r.target] = r.observed
+		}
+		if time.Duration(lastObserved[r.target]-r.observed) > period+margin { // a simulator runs for months in a minute
+			continue
+		}
+		var totals record.Totals
+		if json.Unmarshal([]byte(r.totals), &totals) != nil || totals.BytesFreed > 0 { // the record decides
+			seqs = append(seqs, r.seq)
+		}
+	}
+	return seqs, nil
 }
 
 // TargetsWithLoss returns the targets on which a run has ever found that a recovery would fail.

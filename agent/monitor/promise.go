@@ -82,10 +82,11 @@ type TaskEvidence struct {
 	InModeApply     bool
 	Window          time.Duration // the recovery window in the present configuration
 
-	At      time.Time // of its last run; zero if there is none
-	Expires time.Time // when that run no longer counts
-	Failed  bool
-	Standby bool // the run found a standby instance
+	At       time.Time // of its last run; zero if there is none
+	Expires  time.Time // when that run no longer counts
+	Failed   bool
+	Standby  bool // the run found a standby instance
+	Circular bool // the run found a circular log
 
 	Recoverability Recoverability
 	Stores         []record.Store // on which the result depends

@@ -165,7 +165,7 @@ func declaredRecoverability(plan record.Target) Recoverability {
 // logRecoverability returns the worst readiness of all kinds of recovery: as observed
 // after an apply, or else as expected after the plan.
 func logRecoverability(plan record.Target) Recoverability {
-	if finding.Has(plan.Findings, finding.CircularLog) || finding.Has(plan.Findings, finding.Standby) {
+	if plan.IsCircular() || finding.Has(plan.Findings, finding.Standby) {
 		return NotAssessed // a circular log has no media recovery, and the log of a standby is not read
 	}
 	r := plan.Recovery.Readiness

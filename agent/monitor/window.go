@@ -3,6 +3,7 @@ package monitor
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
@@ -15,8 +16,16 @@ type Window struct {
 	Seconds     int64     `json:"seconds"`
 	UsableSince time.Time `json:"usable_since,omitzero"`
 	HoldsFrom   time.Time `json:"holds_from,omitzero"`
-	Reason      string    `json:"reason,omitempty"` // why UsableSince is absent
+	Reason      string    `json:"reason,omitempty"`   // why UsableSince is absent
+	Circular    bool      `json:"circular,omitempty"` // the log is circular, so the window does not apply
 }
+
+func circularWindow(length time.Duration) *Window {
+	return &Window{Seconds: int64(length.Seconds()), Reason: "the log is circular", Circular: true}
+}
+
+// IsInDoubt reports whether the window applies to the log, but has no date.
+func (w Window) IsInDoubt() bool { return w.UsableSince.IsZero() && !w.Circular }
 
 // UnconfirmedWindow returns a window without a date.
 func UnconfirmedWindow(length time.Duration, reason string) *Window {
@@ -30,6 +39,9 @@ func TaskWindow(plan record.Target) *Window {
 		return nil
 	}
 	w := &Window{Seconds: recorded.Seconds, Reason: "see the findings"}
+	if plan.IsCircular() {
+		return circularWindow(w.Length())
+	}
 	since, err := time.Parse(time.RFC3339, recorded.UsableSince)
 	switch {
 	case plan.Error != "":
@@ -74,6 +86,9 @@ func (w Window) Length() time.Duration { return time.Duration(w.Seconds) * time.
 
 // String returns the sentences that all views show.
 func (w Window) String() string {
+	if w.Circular {
+		return "The log is circular, so no backup can be rolled forward, and the recovery window does not apply."
+	}
 	length := humanize.Duration(w.Length())
 	if w.UsableSince.IsZero() {
 		return fmt.Sprintf("mqhk cannot say which backups can be rolled forward (recovery window %s): %s.", length, w.Reason)
@@ -84,6 +99,9 @@ func (w Window) String() string {
 	}
 	return fmt.Sprintf("%s. The recovery window of %s will be fully covered from %s.", usable, length, formatMinute(w.HoldsFrom))
 }
+
+// Since returns UsableSince for a table whose times are in UTC.
+func (w Window) Since() string { return strings.TrimSuffix(formatMinute(w.UsableSince), " UTC") }
 
 func formatMinute(t time.Time) string { return roundUp(t, time.Minute).Format("2006-01-02 15:04 MST") }
 
@@ -107,6 +125,8 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 	isTask := func(other TaskEvidence) bool { return other.Name == t.Name }
 	last := e.newestOf(isTask, func(TaskEvidence) proof { return proof{} })
 	switch {
+	case e.IsCircular():
+		return circularWindow(t.Window)
 	case e.Watch.Standby:
 		return UnconfirmedWindow(t.Window, "this instance is a standby")
 	case last.gap != "":
@@ -131,6 +151,17 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 		w.HoldsFrom = w.UsableSince.Add(t.Window)
 	}
 	return w.confirmedBy(later)
+}
+
+// IsCircular reports whether the last run that has read the log found it to be circular.
+func (e Evidence) IsCircular() bool {
+	var newest TaskEvidence
+	for _, t := range e.Tasks {
+		if t.ManagesLog && !t.Failed && t.At.After(newest.At) {
+			newest = t
+		}
+	}
+	return newest.Circular
 }
 
 func isLostLog(f finding.Finding) bool {

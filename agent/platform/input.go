@@ -103,6 +103,10 @@ func ResolveSegmentNote(ctx context.Context, parser InputParser, source NoteSour
 		return NoteSet{}, InvalidNotef("%s note for %s names no %s: add --segment NAME", note.Kind, target, noun)
 	}
 	inventory, err := source.Inventory(ctx)
+	if err == nil && inventory.IsCircular() {
+		return NoteSet{}, fmt.Errorf("no note recorded for %s: a note protects nothing there, because the log is circular, "+
+			"and no backup can be rolled forward", target.Name)
+	}
 	if err == nil {
 		note.Segment, note.Position, err = backupStart(inventory)
 	}

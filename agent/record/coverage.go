@@ -124,6 +124,9 @@ func (r Record) Kind(t Target) string {
 	if t.Abandoned {
 		kind += " abandoned"
 	}
+	if t.IsInModePlan() && r.IsSuccess(t) { // the last of these shows when the task went live
+		kind += " mode-plan"
+	}
 	switch {
 	case !c.Planned:
 		return kind + " unplanned " + string(t.Failure)

@@ -198,6 +198,9 @@ type Target struct {
 	ModeInstructions string `json:"-"`
 }
 
+// IsCircular reports whether the task has found a circular log.
+func (t Target) IsCircular() bool { return finding.Has(t.Findings, finding.CircularLog) }
+
 // ReadBack is the state of the target as observed again after an apply.
 type ReadBack struct {
 	Observed   string    `json:"observed"`    // observation time, by the target's clock
@@ -231,7 +234,7 @@ type Recovery struct {
 type Window struct {
 	Seconds int64 `json:"seconds"` // length of the recovery window
 	// UsableSince is the time after which a backup must have been started. It is absent if that
-	// is unknown or the system removes log too early; a finding then says why.
+	// is unknown, the log is circular, or the system removes log too early; a finding then says why.
 	UsableSince string `json:"usable_since,omitempty"`
 	// HoldsFrom is when the recovery window will be fully covered; absent if it already is.
 	HoldsFrom string `json:"holds_from,omitempty"`

@@ -96,10 +96,15 @@ func (t Target) hasResults() bool { return len(t.Segments) > 0 && t.Segments[0].
 // BytesFreed returns the size of the segments and other files that the task has deleted.
 func (t Target) BytesFreed() int64 {
 	_, bytes := t.CountFiles(sdk.KindDeleteFile, sdk.Done)
+	return bytes + t.LogBytesFreed()
+}
+
+// LogBytesFreed returns the size of the segments that the task has deleted.
+func (t Target) LogBytesFreed() int64 {
 	if t.hasResults() || t.ReadBack != nil {
-		bytes += t.Totals.BytesFreed
+		return t.Totals.BytesFreed
 	}
-	return bytes
+	return 0
 }
 
 // LogSize returns the size of the log that is on the system's disks after the run. Migrated logs and

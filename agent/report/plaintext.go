@@ -5,6 +5,8 @@ import (
 	"strings"
 	"unicode"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
 // escapeControl returns text as one line of printable characters. Tabs and line
@@ -81,6 +83,29 @@ func wrapText(text string, width int) string {
 	}
 	return out.String()
 }
+
+// WrapMessage breaks a line of printable ASCII into lines of at most width columns. The first line
+// starts at the given column, and the others with indent. A command between backquotes stays on one
+// line even if it is longer, because a part of a command could do something else.
+func WrapMessage(text string, column int, indent string, width int) string {
+	var out strings.Builder
+	for i, word := range messageWord.FindAllString(text, -1) {
+		switch {
+		case i == 0:
+		case column+1+len(word) > width:
+			out.WriteString("\n" + indent)
+			column = len(indent)
+		default:
+			out.WriteByte(' ')
+			column++
+		}
+		out.WriteString(word)
+		column += len(word)
+	}
+	return out.String()
+}
+
+var messageWord = lazyregexp.New("(?:`[^`]*`|\\S)+")
 
 // splitWords splits text at spaces but keeps "FIRST .. LAST" together if it fits in
 // width, so that the range can be searched for.

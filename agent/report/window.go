@@ -24,14 +24,14 @@ func (o overview) usableBackupsOf(t target) (list []usableBackups) {
 			if w == nil {
 				continue
 			}
-			if isApplied && o.IsDryRun(plan) {
+			if isApplied && o.IsDryRun(plan) && !w.Circular {
 				w = monitor.UnconfirmedWindow(w.Length(), `the task is in mode "plan", so others may delete that log`)
 			}
 			entry := usableBackups{t.name, plain(w.String())}
 			if g.hasAlternatives() {
 				entry.label += " (" + g.label(plan) + ")"
 			}
-			if w.UsableSince.IsZero() {
+			if w.IsInDoubt() {
 				entry.Tone = toneWarning
 			}
 			list = append(list, entry)

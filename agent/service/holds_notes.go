@@ -530,6 +530,10 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 	name := s.target.Name
 	snapshot, err := s.observe(ctx)
 	inventory := mergeInventories(snapshot)
+	if err == nil && inventory.IsCircular() {
+		r.warnf("this protects nothing, because the log of %s is circular: MQ overwrites its files, and no backup can be rolled forward", name)
+		return
+	}
 	if err == nil && len(inventory.Segments) == 0 {
 		err = errors.New("it listed no segments")
 	}

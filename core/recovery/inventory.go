@@ -231,6 +231,8 @@ type Inventory struct {
 	// PublishedIsUnnamed is set on IBM i while MQ says that the receiver of its [Published] point is not on
 	// the system. AMQJRNINF then has [UnknownName] instead of that receiver's name.
 	PublishedIsUnnamed bool `json:"-"`
+	// IsReplicated is set for the log of Native HA. Its Remover is ByManager, and no setting changes that.
+	IsReplicated bool `json:"is_replicated,omitzero"`
 }
 
 // SegmentKind is the platform's term for its segments.
@@ -257,6 +259,9 @@ type RetentionRule struct {
 	// RecoveryWindow keeps the log of any backup that was started within this time, on the
 	// system or in a store.
 	RecoveryWindow time.Duration `json:"recovery_window,omitzero"`
+	// WindowIsForTarget is set if RecoveryWindow was written for this target alone, and not for all
+	// the targets of a policy.
+	WindowIsForTarget bool `json:"window_is_for_target,omitzero"`
 	// HasStore is set if the task has a window, and a store to which it can copy that log.
 	HasStore bool `json:"has_store,omitzero"`
 	// DeletesUnlisted is set if the task may delete segments in the state [Unlisted].

@@ -164,10 +164,15 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string, edi
 	case inv.IsCircular():
 		return "the log is circular, so no backup can be rolled forward",
 			"Convert the log to a linear log (migmqlog), or take the recovery window from this target with the edit below.", noWindow
+	case inv.IsReplicated:
+		return "the queue manager removes extents itself (Native HA has a replicated log)",
+			"Native HA cannot keep more log, so no backup of this target can be relied on to roll forward. " +
+				"The edit below takes the recovery window from this target, and ends this warning.", noWindow
 	case inv.Remover == ByManager:
-		return "the queue manager removes extents itself (LogManagement=Automatic, or a replicated log)",
-			"Set LogManagement=Manual in qm.ini, and restart the queue manager. Native HA has no such setting. " +
-				"There, the edit below ends this warning, and no backup of this target can be relied on to roll forward.", noWindow
+		return "the queue manager removes extents itself (LogManagement=Automatic)",
+			"To keep the log of your backups, set LogManagement=Manual in qm.ini, and restart the queue manager. " +
+				`MQ then removes no extents, so the target must be in mode "apply", or its disk fills. ` +
+				"If you never roll a backup of this target forward, end this warning with the edit below instead.", noWindow
 	case inv.Remover == ByManagerOnceArchived && !rule.HasStore:
 		return "the queue manager removes extents once they are archived (LogManagement=Archive), and the task has no store to which it can copy them",
 			"Set LogManagement=Manual in qm.ini and restart the queue manager. Or give the task a store with the edit below.", finding.AnyStore
@@ -180,6 +185,9 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string, edi
 func (d *decider) checkWindow() {
 	window := d.rule.Window()
 	if window <= 0 || d.MayHideSegments() && !d.IsCircular() {
+		return
+	}
+	if d.IsCircular() && !d.rule.WindowIsForTarget { // the policy's window is meant for its linear logs
 		return
 	}
 	if why, remedy, edit := d.windowObstacle(d.rule); why != "" {

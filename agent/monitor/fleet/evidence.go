@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/schedule"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
@@ -169,6 +170,7 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.At = runs.last.evidenceAt
 	t.Failed = runs.last.failed
 	t.Standby = runs.last.standby
+	t.Circular = runs.last.circular
 	t.Recoverability = runs.last.recoverable
 	t.Stores = runs.last.stores
 	t.ReportedWindow = runs.last.window
@@ -178,13 +180,24 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	if newest.seq > runs.last.seq {
 		t = withNewerRun(t, newest)
 	}
-	// A site that has only ever made dry runs does not expect backups.
-	if runs.last.unsaved && runs.applySuccess == nil && task.mode == policies.Apply {
-		t.UnsavedSince = e.Watch.Since
-	} else if runs.last.unsaved && runs.applySuccess != nil {
-		t.UnsavedSince = runs.applySuccess.evidenceAt
+	if runs.last.unsaved {
+		t.UnsavedSince = runs.backupsExpectedSince(task.mode, e.Watch)
 	}
 	return t
+}
+
+// backupsExpectedSince returns when the task has last saved its backup, or has gone live. It is zero
+// at a site that has only ever made dry runs.
+func (runs *taskRuns) backupsExpectedSince(mode policies.Mode, watch record.Watch) time.Time {
+	switch {
+	case mode != policies.Apply:
+		return runs.applySuccess.orZero().evidenceAt
+	case runs.planSuccess != nil:
+		return newerRun(runs.applySuccess, runs.planSuccess).evidenceAt
+	case runs.applySuccess != nil:
+		return runs.applySuccess.evidenceAt
+	}
+	return watch.Since
 }
 
 // newestRun returns the last run of a plugin that did not fail, under any policy, or a zero Run.
@@ -217,6 +230,7 @@ func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
 	t.At = newer.evidenceAt
 	t.Failed = false
 	t.Standby = newer.standby
+	t.Circular = newer.circular
 	t.Recoverability = seen
 	if len(newer.stores) > 0 {
 		t.Stores = newer.stores

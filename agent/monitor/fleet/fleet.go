@@ -77,6 +77,7 @@ type Fleet struct {
 	config        Config
 	loaded        bool                            // the runs from before New have been read
 	runsByTask    map[string]map[string]*taskRuns // by target and task
+	freed         map[string]freedLog             // by target
 	agents        []ledger.Agent                  // see setAgents
 	isAttended    map[string]bool                 // by target: a running agent has it
 	leftBy        map[string]ledger.Agent         // by target; see [ledger.Agent.Unattended]
@@ -104,7 +105,7 @@ func New(l *ledger.Ledger, config Config) *Fleet {
 	return &Fleet{
 		ledger: l, host: host, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1),
 		runsByTask: map[string]map[string]*taskRuns{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
-		prunes: map[string]map[string]int64{}, retiredPrunes: map[string]int64{},
+		prunes: map[string]map[string]int64{}, retiredPrunes: map[string]int64{}, freed: map[string]freedLog{},
 		watches: map[string]record.Watch{}, promises: map[string][]ledger.WindowPromise{},
 	}
 }
@@ -306,7 +307,7 @@ func (f *Fleet) readRuns(ctx context.Context, last int64) (err error) {
 	return nil
 }
 
-// reset forgets all runs, and returns those that determine the health.
+// reset forgets all runs, and returns those that determine the status.
 func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	scheduled, err := f.ledger.LastScheduledRuns(ctx)
 	if err != nil {
@@ -318,6 +319,7 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 	f.pending = nil
 	f.loaded = false
 	clear(f.runsByTask)
+	clear(f.freed)
 	clear(f.verifications)
 	clear(f.prunes)
 	clear(f.retiredPrunes)
@@ -326,7 +328,17 @@ func (f *Fleet) reset(ctx context.Context) ([]int64, error) {
 		f.runsOf(r.Target, r.Task).scheduled = r.At
 	}
 	f.mu.Unlock()
-	return f.ledger.LatestRuns(ctx)
+	latest, err := f.ledger.LatestRuns(ctx)
+	if err != nil {
+		return nil, err
+	}
+	freeing, err := f.ledger.AppliesThatFreedLog(ctx, time.Now(), freedPeriod)
+	if err != nil {
+		return nil, err
+	}
+	all := slices.Concat(latest, freeing)
+	slices.Sort(all)
+	return slices.Compact(all), nil
 }
 
 func (f *Fleet) add(rec record.Record, seq int64) {
@@ -342,7 +354,11 @@ func (f *Fleet) add(rec record.Record, seq int64) {
 		runs := f.runsOf(t.Name, schedule.Name(t.Policy, t.Task))
 		r := newRun(rec, t, seq)
 		r.index = index
+		r.wasInModePlanHere = t.IsInModePlan() && r.host == f.host
 		f.addListings(r)
+		if bytes := t.LogBytesFreed(); bytes > 0 {
+			f.freed[t.Name] = f.freed[t.Name].with(r, bytes)
+		}
 		if f.loaded {
 			if i := slices.Index(Outcomes[:], r.Outcome); i >= 0 {
 				runs.counters.Runs[i]++

@@ -46,6 +46,7 @@ type Run struct {
 	plugin                       string
 	dryRun, scheduled, succeeded bool
 	wasInModeApply               bool // under a policy of the site
+	wasInModePlanHere            bool // on this host; another host may have other files
 	isScript                     bool // it has never managed the log
 
 	hasLog bool // its plan may be about log segments
@@ -55,6 +56,7 @@ type Run struct {
 	evidenceAt      time.Time
 	lastSeen        time.Time // when the task last looked at the target
 	failed, standby bool
+	circular        bool
 	unsaved         bool // it planned to save a document, but did not
 	needsRestore    bool
 	recoverable     monitor.Recoverability
@@ -98,6 +100,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 		t.Error = ""
 	}
 	r.failed = t.Error != ""
+	r.circular = t.IsCircular()
 	r.standby = finding.Has(t.Findings, finding.Standby)
 	r.unsaved = slices.ContainsFunc(t.Actions, func(a record.Action) bool { return a.Kind == sdk.KindSaveDocument && a.Outcome != sdk.Done })
 	r.stores = t.Stores
@@ -184,6 +187,10 @@ type taskRuns struct {
 	measuredSeq           int64
 	counters              Counters
 
+	// planSuccess is the last successful run on this host while the task was in mode plan. No apply
+	// was expected until then, so a task that has just gone live is not late.
+	planSuccess *Run
+
 	// These have no result, so they replace none of the above; see hasResult.
 	lastWithoutResult *Run
 	unstartedApply    *Run // the last that no agent repeats
@@ -242,6 +249,9 @@ func (runs *taskRuns) add(r *Run) {
 	}
 	if r.succeeded && !r.dryRun {
 		runs.applySuccess = newerRun(runs.applySuccess, r)
+	}
+	if r.succeeded && r.wasInModePlanHere {
+		runs.planSuccess = newerRun(runs.planSuccess, r)
 	}
 	isComplete := r.succeeded && len(r.observation.Gaps) == 0
 	if m := r.Measurements; r.seq >= runs.measuredSeq && (isComplete || m.LogSegments+len(m.Readings) > 0) {
@@ -308,11 +318,14 @@ func (runs *taskRuns) missingRuns(task expectedTask, now, targetNow time.Time) (
 	}
 	success := runs.lastSuccess(mode)
 	age := max(now.Sub(success.Finished), targetNow.Sub(success.evidenceAt))
+	isRecent := func(r *Run) bool { return max(now.Sub(r.Finished), targetNow.Sub(r.evidenceAt)) <= task.maxAge }
 	var overdue finding.Finding
 	switch {
 	case !deadline.IsZero() && now.After(deadline):
 		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, monitor.FormatTime(deadline)))
 	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && runs.last == nil:
+		return findings
+	case isRecent(runs.planSuccess.orZero()):
 		return findings
 	case success.Finished.IsZero():
 		overdue = finding.New(finding.RunOverdue, "no successful %s is recorded", noun)
@@ -323,7 +336,6 @@ func (runs *taskRuns) missingRuns(task expectedTask, now, targetNow time.Time) (
 		return findings
 	}
 
-	isRecent := func(r *Run) bool { return max(now.Sub(r.Finished), targetNow.Sub(r.evidenceAt)) <= task.maxAge }
 	switch {
 	case isRecent(last):
 		overdue.Remedy = "The task runs, but does not succeed. Correct its other findings; `mqhk history --target {target}` lists its runs."

@@ -59,10 +59,14 @@ type Target struct {
 	OtherHost      bool                   `json:"other_host,omitempty"` // an agent on another host runs its tasks
 	Simulated      bool                   `json:"simulated,omitempty"`
 	State          monitor.State          `json:"state"`
-	Findings       []Finding              `json:"findings"` // one for each cause: critical ones, then warnings
+	Mode           policies.Mode          `json:"mode,omitempty"` // apply, plan or [Mixed]; absent if no task matches
+	Findings       []Finding              `json:"findings"`       // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
 	Window         *monitor.Window        `json:"window,omitempty"` // nil without a recovery window
+	IsCircular     bool                   `json:"-"`                // see [monitor.Evidence.IsCircular]
+	// LogBytesFreed is the size of the segments that the applies of the last 24 hours have deleted.
+	LogBytesFreed int64 `json:"log_bytes_freed_24h"`
 	// Observed is the time of the last watch, and Now the present time by the same clock.
 	Observed time.Time   `json:"observed,omitzero"`
 	Now      time.Time   `json:"-"`
@@ -72,6 +76,7 @@ type Target struct {
 	// Successor names the target that has taken over the log, and with it the findings about that log.
 	Successor string `json:"-"`
 
+	isStandby      bool
 	otherSchedules map[string]string      // the other hosts that have scheduled tasks which this configuration lacks, by task
 	otherLosses    []ledger.WindowPromise // see [Status.isLossOfOtherAgent]
 }
@@ -213,6 +218,10 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	evidence.RecoveryFindings = recoveryFindings(t.Findings)
 	t.assess(target, evidence)
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
+	t.IsCircular = evidence.IsCircular()
+	t.isStandby = evidence.Watch.Standby
+	t.Mode = modeOf(tasks)
+	t.LogBytesFreed = f.freed[t.Name].total(now, evidence.Now)
 	return t
 }
 

@@ -161,6 +161,7 @@ func (r *logReader) reportReuse() {
 // is unknown, mqhk removes none.
 func (r *logReader) setRemover() {
 	log := r.facts.Log
+	r.Inventory.IsReplicated = log.Type == Replicated
 	switch {
 	case log.Type == Linear && log.Management == Manual:
 		r.Inventory.Remover = recovery.ByHousekeeper

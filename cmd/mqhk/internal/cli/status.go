@@ -24,6 +24,12 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
+// The lines of a remedy begin with remedyIndent. Any other long line goes on after continuation.
+const (
+	remedyIndent = "  "
+	continuation = "      "
+)
+
 // statusOptions holds the flags of mqhk status.
 type statusOptions struct {
 	service.Selection
@@ -63,7 +69,7 @@ record of any run or agent.`,
 	a.addPolicyFlag(cmd, &opts.Policies)
 	addTargetFlag(cmd, &opts.Targets)
 	addEstateFlag(cmd, &opts.Source)
-	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the disks, promises, usable backups and tasks of each target, and every related finding")
+	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the disks, promises and tasks of each target, every related finding, and the IDs of runs")
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "a task is also overdue without a successful run within `DURATION`, such as 26h or 2d")
 	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 for findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
@@ -95,7 +101,8 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 
 func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
 	var table cliutil.Table
-	table.Row("TARGET", "STATE", "DISK", "RECOVERABLE", "OBSERVED", "MAIN PROBLEM")
+	table.Row("TARGET", "STATE", "MODE", "FREED 24H", "DISK", "RECOVERABLE", "BACKUPS SINCE", "OBSERVED", "MAIN PROBLEM")
+	const observedColumn = 7
 	for _, target := range targets {
 		disk := "-"
 		problem := "-"
@@ -105,7 +112,11 @@ func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
 		if len(target.Findings) > 0 {
 			problem = string(target.Findings[0].Code)
 		}
-		table.Row(target.Name, stateStatus(target.State), disk, recoverabilityStatus(target.Recoverability), formatAgeAt(target.Now, target.Observed), problem)
+		table.Row(target.Name, stateStatus(target.State), cmp.Or(target.Mode, "-"), target.FreedText(), disk,
+			recoverabilityStatus(target.Recoverability), target.BackupsText(), formatAgeAt(target.Now, target.Observed), problem)
+	}
+	if table.Width() > cliutil.LineWidth { // an observation that is too old is a finding
+		table.DropColumn(observedColumn)
 	}
 	out.Table(&table)
 	out.Printf("\n")
@@ -175,14 +186,15 @@ func writePromises(out *cliutil.Text, targets []*fleet.Target) {
 }
 
 func writeWindows(out *cliutil.Text, targets []*fleet.Target) {
-	var lines []string
+	hasLines := false
 	for _, target := range targets {
 		if target.Window != nil {
-			lines = append(lines, report.Printable(target.Name+": "+target.Window.String()))
+			out.Wrapped(continuation, target.Name+": "+target.Window.String())
+			hasLines = true
 		}
 	}
-	if len(lines) > 0 {
-		out.Printf("%s\n\n", strings.Join(lines, "\n"))
+	if hasLines {
+		out.Printf("\n")
 	}
 }
 
@@ -221,21 +233,29 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	if status.State == monitor.Unknown {
 		out.Printf("no run is recorded in %s\n", report.Printable(status.Ledger))
 	}
-	for _, h := range status.Holds {
-		out.Printf("%s held: %s\n", h.Target, report.Printable(formatHold(h, time.UTC)))
-	}
-	writeOpenActions(out, "in progress", status.InProgress)
-	writeOpenActions(out, "unresolved", status.Unresolved)
+	writeActiveHolds(out, status)
+	writeOpenActions(out, "in progress", status.InProgress, verbose)
+	writeOpenActions(out, "unresolved", status.Unresolved, verbose)
 	if len(status.Agents) == 0 {
 		out.Printf("no agent is running\n")
 	}
 	for _, a := range status.Agents {
-		out.Printf("agent %d on %s (mqhk %s): %s, last heartbeat %s\n", a.PID, report.Printable(a.Host), report.Printable(a.Version), a.State, formatAge(a.LastSeen))
+		out.Wrapped(continuation, fmt.Sprintf("agent %d on %s (mqhk %s): %s, last heartbeat %s", a.PID, a.Host, a.Version, a.State, formatAge(a.LastSeen)))
 	}
 	writeStatusFindings(out, findings, verbose)
 }
 
-func writeOpenActions(out *cliutil.Text, label string, actions []service.UnresolvedAction) {
+func writeActiveHolds(out *cliutil.Text, status service.Status) {
+	for _, h := range status.Holds {
+		line := h.Target + " held: " + formatHold(h, time.UTC)
+		if slices.ContainsFunc(status.Targets, func(t *fleet.Target) bool { return t.Name == h.Target && t.IsCircular }) {
+			line += "; this protects nothing, because the log is circular"
+		}
+		out.Wrapped(continuation, line)
+	}
+}
+
+func writeOpenActions(out *cliutil.Text, label string, actions []service.UnresolvedAction, verbose bool) {
 	withoutObject := func(a service.UnresolvedAction) service.UnresolvedAction {
 		if a.Kind != sdk.KindCommand { // only segments form a range
 			a.Object = ""
@@ -245,9 +265,13 @@ func writeOpenActions(out *cliutil.Text, label string, actions []service.Unresol
 	for _, group := range repeat.Group(actions, withoutObject) {
 		first := group[0]
 		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
-		out.Printf("%s %s: %s %s, %s (run %s)\n", first.Target, label, first.Kind, objects, first.State, first.Run)
+		line := fmt.Sprintf("%s %s: %s %s, %s", first.Target, label, first.Kind, objects, first.State)
+		if verbose {
+			line += " (run " + first.Run + ")"
+		}
+		out.Wrapped(continuation, line)
 		if first.Kind == sdk.KindCommand {
-			out.Printf("%s has no result yet for: %s\n", first.Target, report.Printable(first.Command))
+			out.Wrapped(continuation, first.Target+" has no result yet for: "+first.Command)
 		}
 	}
 }
@@ -264,18 +288,10 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 			if len(similar) > 1 {
 				text += fmt.Sprintf(" (and %d similar)", len(similar)-1)
 			}
-			if f.Run != "" {
-				text += " (" + describeRun(f) + ")"
-			}
-			out.Statusf(stateStatus(monitor.StateOf(f.Severity, true)), " %s\n", report.Printable(strings.ReplaceAll(text, "\n", "; ")))
+			out.Statusf(stateStatus(monitor.StateOf(f.Severity, true)), " ")
+			out.Wrapped(continuation, strings.ReplaceAll(text, "\n", "; ")+describeRun(f, verbose))
 		}
-		sentences, instructions := related[0].SplitRemedy()
-		if sentences != "" {
-			out.Printf("  %s\n", report.Printable(sentences))
-		}
-		for line := range strings.Lines(instructions) {
-			out.Printf("  %s\n", report.EscapeLines(strings.TrimSuffix(line, "\n")))
-		}
+		writeRemedy(out, related[0].Remedy)
 		for _, f := range related {
 			writeEffects(out, f, verbose)
 		}
@@ -285,13 +301,33 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 	}
 }
 
-// describeRun names the run that reported a finding. The column OBSERVED has the time of the last
-// watch, which does not apply to the finding's message.
-func describeRun(f fleet.Finding) string {
-	if f.Observed.IsZero() {
-		return "run " + f.Run
+func writeRemedy(out *cliutil.Text, remedy string) {
+	for _, p := range finding.Paragraphs(remedy) {
+		if !p.IsCode {
+			out.Printf(remedyIndent)
+			out.Wrapped(remedyIndent, p.Text)
+			continue
+		}
+		for line := range strings.SplitSeq(p.Text, "\n") {
+			out.Printf("%s%s%s\n", remedyIndent, finding.CodeIndent, line)
+		}
 	}
-	return "as of " + monitor.FormatTime(f.Observed) + ", run " + f.Run
+}
+
+// describeRun says when a run has reported a finding. The column OBSERVED has the time of the last
+// watch, which does not apply to the finding's message.
+func describeRun(f fleet.Finding, verbose bool) string {
+	var parts []string
+	if f.Run != "" && !f.Observed.IsZero() {
+		parts = append(parts, "as of "+monitor.FormatTime(f.Observed))
+	}
+	if f.Run != "" && verbose {
+		parts = append(parts, "run "+f.Run)
+	}
+	if len(parts) == 0 {
+		return ""
+	}
+	return " (" + strings.Join(parts, ", ") + ")"
 }
 
 // groupSimilar returns the findings of each line. Those of one task and code share a line only if
@@ -319,7 +355,8 @@ func writeEffects(out *cliutil.Text, cause fleet.Finding, verbose bool) {
 		lines = cause.EffectSummary()
 	}
 	for _, line := range lines {
-		out.Printf("    also on %s: %s\n", report.Printable(cause.Target), report.Printable(strings.ReplaceAll(line, "\n", "; ")))
+		out.Printf("    also on %s: ", report.Printable(cause.Target))
+		out.Wrapped(continuation, strings.ReplaceAll(line, "\n", "; "))
 	}
 }
 

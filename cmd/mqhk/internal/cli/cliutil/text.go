@@ -2,6 +2,7 @@ package cliutil
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
@@ -28,6 +29,18 @@ func (t *Text) Printf(format string, args ...any) {
 func (t *Text) Statusf(status Status, format string, args ...any) {
 	t.b.WriteString(t.cell(status))
 	t.Printf(format, args...)
+}
+
+// LineWidth is the number of columns at which long lines are wrapped.
+const LineWidth = 120
+
+// Wrapped appends untrusted text to the present line, and ends that line. If the text is too long,
+// it continues on further lines, which begin with indent.
+func (t *Text) Wrapped(indent, message string) {
+	written := t.b.String()
+	line := written[strings.LastIndexByte(written, '\n')+1:]
+	column := text.StringWidthWithoutEscSequences(line)
+	t.b.WriteString(report.WrapMessage(report.Printable(message), column, indent, LineWidth) + "\n")
 }
 
 // String returns the text.
@@ -74,6 +87,20 @@ func (t *Table) Detailf(format string, args ...any) {
 		t.details = make(map[int][]string)
 	}
 	t.details[len(t.rows)] = append(t.details[len(t.rows)], fmt.Sprintf(format, args...))
+}
+
+// Width returns the length of the table's longest line.
+func (t *Table) Width() int {
+	var out Text
+	out.Table(t)
+	return text.LongestLineLen(out.String())
+}
+
+// DropColumn removes a column from all rows. The first column is 0.
+func (t *Table) DropColumn(i int) {
+	for r, cells := range t.rows {
+		t.rows[r] = slices.Delete(cells, i, i+1)
+	}
 }
 
 // Table appends a table.
