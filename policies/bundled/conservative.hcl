@@ -10,7 +10,7 @@ policy "conservative" {
 
   # A recovery window keeps the log of any data or page set backup that was started
   # within this time. Without one, each backup needs a note; see docs/guides/backups.md.
-  # recovery_window = "14d"
+  # recovery_window = "16d"
 
   schedule {
     cron     = "0 2 * * *" # minute, hour, day of month, month, day of week

@@ -11,7 +11,7 @@ policy "fast-startup" {
 
   # A recovery window keeps the log of any data or page set backup that was started
   # within this time. Without one, each backup needs a note; see docs/guides/backups.md.
-  # recovery_window = "14d"
+  # recovery_window = "16d"
 
   schedule {
     cron     = "0 2 * * *"

@@ -37,6 +37,9 @@ func TestDocumentedConfigurationsWork(t *testing.T) {
 	for _, page := range pages {
 		text := readRepositoryFile(t, page)
 		for _, match := range hclBlock.FindAllStringSubmatchIndex(text, -1) {
+			if text[match[0]] != ' ' && text[match[2]] == ' ' {
+				continue // some lines of the policy that init writes; the test of the page edits that policy
+			}
 			count++
 			line := 1 + strings.Count(text[:match[0]], "\n")
 			t.Run(fmt.Sprintf("%s:%d", strings.TrimPrefix(page, "docs/"), line), func(t *testing.T) {

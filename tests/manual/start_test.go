@@ -25,6 +25,9 @@ func TestTutorialPage(t *testing.T) {
 			checkExample(t, "tutorial.md", 0, beginning)
 			runner.match("mqhk plan --target PAYMENTS", `restart +S0000008.LOG.*\nmedia +S0000007.LOG`)
 		},
+		"mqhk run --target PAYMENTS --apply": func() {
+			runner.editFile("mqhk.d/policy.hcl", "  mode = \"plan\"\n", runner.hclBlocks()[0])
+		},
 		"mqhk sim fault PAYMENTS damage ARCHIVE": func() {
 			runner.match("mqhk history --limit 1", `7 of 7 deleted, 28 other files deleted`)
 			beforeDamage = runner.run(messages)
@@ -61,9 +64,28 @@ func (r *pageRunner) match(command, pattern string) {
 	}
 }
 
+// hclBlocks returns the contents of the page's HCL code blocks.
+func (r *pageRunner) hclBlocks() []string {
+	var blocks []string
+	for _, match := range hclBlock.FindAllStringSubmatch(r.page, -1) {
+		blocks = append(blocks, match[1])
+	}
+	return blocks
+}
+
+// editFile replaces a text that a file must contain exactly once.
+func (r *pageRunner) editFile(name, old, replacement string) {
+	r.t.Helper()
+	text := r.run("cat " + name)
+	if strings.Count(text, old) != 1 {
+		r.t.Fatalf("%s does not have %q exactly once:\n%s", name, old, text)
+	}
+	r.writeStepFile(name, strings.Replace(text, old, replacement, 1))
+}
+
 // newSiteRunner returns a runner on a fake host with the queue manager QM1, whose extents
 // 100 to 107 are eligible for deletion. The pages' absolute paths are moved into the test's
-// directory, and commands get the flags of the pages' shell alias.
+// directory, and commands get the flags that name those directories.
 func newSiteRunner(t *testing.T, page string) (runner *pageRunner, host *fakemq.Host) {
 	t.Helper()
 	runner = newPageRunner(t, page)
@@ -86,34 +108,27 @@ func newSiteRunner(t *testing.T, page string) (runner *pageRunner, host *fakemq.
 	return runner, host
 }
 
-var (
-	// crontabBlock matches a code block with one crontab entry. Group 1 is its command.
-	crontabBlock = lazyregexp.New("(?m)^```cron\n(?:\\S+ ){5}(.*)$")
-	// unitCommand matches the command of a systemd unit.
-	unitCommand = lazyregexp.New(`(?m)^ExecStart=(.*)$`)
-)
-
-const cronHeading = "## Use cron instead of the agent"
+// unitCommand matches the command of a systemd unit.
+var unitCommand = lazyregexp.New(`(?m)^ExecStart=(.*)$`)
 
 // The page's cron lines run on a simulated site with a group and a queue manager that has a store.
-func TestGoingLivePageCron(t *testing.T) {
+func TestCronPage(t *testing.T) {
 	testrun.Integration(t)
-	r := newPageRunner(t, "guides/going-live.md")
-	section := r.section(cronHeading)
+	r := newPageRunner(t, "guides/cron.md")
 	var commands []string
-	for _, line := range regexp.MustCompile(`(?m)^(?:\S+ ){5}/usr/bin/(.*) --config `).FindAllStringSubmatch(section, -1) {
+	for _, line := range regexp.MustCompile(`(?m)^(?:\S+ ){5}/usr/bin/(.*)$`).FindAllStringSubmatch(r.page, -1) {
 		commands = append(commands, line[1])
 	}
-	blocks := regexp.MustCompile("(?s)```hcl\n(.*?)```").FindAllStringSubmatch(section, -1)
-	if len(commands) != 3 || len(blocks) != 2 {
-		t.Fatalf("the page has %d cron lines and %d policies, want 3 and 2", len(commands), len(blocks))
+	blocks := r.hclBlocks()
+	if len(commands) != 4 || len(blocks) != 2 {
+		t.Fatalf("the page has %d cron lines and %d policies, want 4 and 2", len(commands), len(blocks))
 	}
-	nightly, hourly, weekly := commands[0], commands[1], commands[2]
+	dryRun, nightly, hourly, weekly := commands[0], commands[1], commands[2], commands[3]
 
 	r.run("mqhk sim init QSG1 --platform zos --members QM01 --backup-member QMBK --log-size 256KiB --active-logs 3 --start 2026-01-05T00:00:00 --no-sync --configure")
 	r.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --configure && mkdir -m 700 vault")
-	r.writeStepFile("mqhk.d/structures.hcl", blocks[0][1])
-	r.writeStepFile("mqhk.d/policy.hcl", strings.Replace(blocks[1][1], "\n\n", `
+	r.writeStepFile("mqhk.d/structures.hcl", blocks[0])
+	r.writeStepFile("mqhk.d/policy.hcl", strings.Replace(blocks[1], "\n\n", `
   store = "vault"
   store_task "prune" {}
   task "archive" "extents" { unsaved = "save" }
@@ -123,7 +138,7 @@ func TestGoingLivePageCron(t *testing.T) {
 	r.run("mqhk sim mqsc QM01 'DEFINE QLOCAL(PRIVATE)' && mqhk sim put QM01 PRIVATE --count 1000 && mqhk sim get QM01 PRIVATE --count 1000")
 	r.run("mqhk sim mqsc QM1 'RESET QMGR TYPE(ADVANCELOG)' && mqhk sim control -- rcdmqimg -m QM1 -t all '*'")
 	r.run("mqhk sim advance 10m && mqhk note pageset-backup QSG1")
-	r.run("mqhk run # exit 3: never-backed-up")
+	r.run(dryRun + " # exit 3: never-backed-up")
 
 	const listArchiveLogs = "ls estate/systems/SYS1/dasd | grep QM01.ARC"
 	runHourly := func(at string) {
@@ -146,39 +161,41 @@ func TestGoingLivePageCron(t *testing.T) {
 	r.run("mqhk status --max-age 26h --fail-on warning")
 }
 
-func TestGoingLivePage(t *testing.T) {
+func TestSavedPlansPage(t *testing.T) {
 	testrun.Integration(t)
-	runner, host := newSiteRunner(t, "guides/going-live.md")
-	runner.page = strings.Replace(runner.page, runner.section(cronHeading), "", 1)
-	runner.page = crontabBlock.ReplaceAllString(runner.page, "```sh\n$1")
-	const monitor = "mqhk status --max-age 26h --fail-on warning"
+	runner, host := newSiteRunner(t, "guides/saved-plans.md")
 	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
+	runner.run("mqhk init")
+	runner.run("mqhk run")
+	runner.beforeCommand = map[string]func(){"mqhk run --plan tonight.plan --apply": func() { checkOldest("S0000100") }}
+	runner.runSteps()
+	checkOldest("S0000108")
+	runner.run("mqhk run --plan tonight.plan --apply # exit 1: already")
+}
+
+func TestHoldsPage(t *testing.T) {
+	testrun.Integration(t)
+	runner, host := newSiteRunner(t, "guides/holds-and-notes.md")
+	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
+	runner.run("mqhk init")
+	runner.run("mqhk run")
+	runner.editFile("etc/mqhk/policy.hcl", `mode = "plan"`, `mode = "apply"`)
 	runner.beforeCommand = map[string]func(){
-		"mqhk run --plan tonight.plan --apply": func() { checkOldest("S0000100") },
-		"mqhk policy show nightly --target QM1": func() {
-			checkOldest("S0000108")
-			runner.run("mqhk run --plan tonight.plan --apply # exit 1: already")
-			runner.run("mqhk run --apply") // the next night
-		},
-		monitor: func() {
-			// A warning raises the alert until a run no longer reports it.
-			runner.run(monitor + " # exit 3: log-filling")
-			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Restart = 120 }); err != nil {
-				t.Fatal(err)
-			}
-			runner.run("mqhk run")
-		},
 		"mqhk hold lift 40": func() {
-			if err := host.Change("QM1", func(m *fakemq.Manager) { m.Media = 112 }); err != nil {
-				t.Fatal(err)
-			}
 			runner.run("mqhk run --apply")
-			checkOldest("S0000108")
+			checkOldest("S0000100")
 		},
 	}
 	runner.runSteps()
 	runner.run("mqhk run --apply")
-	checkOldest("S0000112")
+	checkOldest("S0000108")
+}
+
+func TestUnitStartsAgent(t *testing.T) {
+	testrun.Integration(t)
+	runner, _ := newSiteRunner(t, "installing.md")
+	runner.run("mqhk init")
+	runner.editFile("etc/mqhk/policy.hcl", `mode = "plan"`, `mode = "apply"`)
 
 	// The unit's command starts an agent in mode apply, without warnings. SIGTERM stops it.
 	unit, err := os.ReadFile("../../deploy/systemd/mqhk.service")

@@ -56,7 +56,7 @@ or if its policy, plugin, queue manager or segments have changed. Use the same
 
 A signal stops the run after the current action, for which mqhk waits up to a
 minute. If work is left, the exit status is 130, and the next apply does that work.
-See docs/guides/going-live.md.`,
+See docs/guides/going-live.md and docs/guides/saved-plans.md.`,
 		Example: `  mqhk run
   mqhk run --apply
   mqhk run ORDERS --policy conservative --apply

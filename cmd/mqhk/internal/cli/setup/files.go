@@ -8,7 +8,9 @@ import (
 	"io/fs"
 	"os"
 	"os/user"
+	"path"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strings"
 	"text/template"
@@ -28,6 +30,37 @@ type siteData struct {
 	Estate, State string // relative to the configuration directory, or absolute
 }
 
+// policyData is the data of policy.hcl.tmpl.
+type policyData struct {
+	Timezone    string
+	IsSimulated bool
+	FirstTarget string // the target that the commented block is for
+	StorePath   string
+}
+
+// simulatorStoreDir is the directory in a simulated estate for the policy's commented store.
+const simulatorStoreDir = "vault"
+
+func newPolicyData(site siteData, timezone string) policyData {
+	data := policyData{Timezone: timezone, IsSimulated: site.Estate != "", FirstTarget: "QM1", StorePath: "/backup/mqhk"}
+	switch {
+	case data.IsSimulated:
+		data.StorePath = path.Join(site.Estate, simulatorStoreDir)
+	case runtime.GOOS == "windows":
+		data.StorePath = "D:/backup/mqhk"
+	}
+	// A target whose log mqhk does not clean is a poor first one, but better than one that does not exist.
+	cleansLog := func(t target) bool { return t.Enabled && t.LogType == "linear" && t.LogManagement == "manual" }
+	i := slices.IndexFunc(site.Targets, cleansLog)
+	if i < 0 {
+		i = slices.IndexFunc(site.Targets, func(t target) bool { return t.Enabled })
+	}
+	if i >= 0 {
+		data.FirstTarget = site.Targets[i].Name
+	}
+	return data
+}
+
 // writeConfig writes site.hcl from the named template, and policy.hcl.
 func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string, site siteData) error {
 	templates, err := template.New("").Funcs(template.FuncMap{"quote": quote, "blocks": blocks}).ParseFS(templateFiles, "*")
@@ -40,7 +73,7 @@ func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string,
 	for _, file := range []struct {
 		name, template string
 		data           any
-	}{{"site.hcl", siteTemplate, site}, {"policy.hcl", "policy.hcl.tmpl", r}} {
+	}{{"site.hcl", siteTemplate, site}, {"policy.hcl", "policy.hcl.tmpl", newPolicyData(site, r.Timezone)}} {
 		var text strings.Builder
 		if err := templates.ExecuteTemplate(&text, file.template, file.data); err != nil {
 			return err

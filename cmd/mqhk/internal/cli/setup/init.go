@@ -223,6 +223,9 @@ func (a *app) configureSimulator(ctx context.Context, r *result, created *create
 		}
 		r.Targets = append(r.Targets, target{QueueManager: manager, Enabled: true})
 	}
+	if err := os.Mkdir(filepath.Join(a.estate, simulatorStoreDir), 0o700); err != nil {
+		return err
+	}
 	estate, err := pathFrom(a.ConfigDir(), a.estate)
 	if err != nil {
 		return err
@@ -287,8 +290,8 @@ func (r result) writeText(out *cliutil.Text) {
 	}
 	out.Printf("\nNext:\n")
 	writeColumns(out, steps)
-	out.Printf("\nTo let the agent or mqhk run --apply delete, set mode = \"apply\" in %s.\n", policy)
-	out.Printf("If you back up queue manager data or page sets, first set recovery_window there.\n")
+	out.Printf("\nNothing is deleted until you set mode = \"apply\" in %s.\n", policy)
+	out.Printf("Follow docs/guides/going-live.md first, so that the log of your backups is kept.\n")
 }
 
 // columns returns the target's name, status and description.
