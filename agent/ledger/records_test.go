@@ -315,7 +315,7 @@ func TestLatestRuns(t *testing.T) {
 		func(r *record.Record) { r.Run.Mode = "restore" },
 		func(r *record.Record) { r.Run.Outcome = "failed" },
 		func(r *record.Record) { r.DryRun = true },
-		func(r *record.Record) { r.Targets[0].Mode = "plan" }, // replaces the dry run
+		func(r *record.Record) { r.Targets[0].Mode = "plan" },
 		func(r *record.Record) { r.Targets[0].Findings = []finding.Finding{{Severity: finding.Critical}} },
 		func(r *record.Record) { r.Targets[0].Observed = "" },
 		func(r *record.Record) { r.Targets[0].Policy = "other" },
@@ -329,7 +329,7 @@ func TestLatestRuns(t *testing.T) {
 	}
 	rec := testRecord("last", s.clock.Now())
 	s.do(func() error { return s.BeginRun(ctx, rec) })
-	s.show("rows of all but the two replaced runs", func() (any, error) { return s.LatestRuns(ctx) })
+	s.show("rows of all but the replaced run", func() (any, error) { return s.LatestRuns(ctx) })
 	s.show("after row 3, up to 7", func() (any, error) { return s.RunsBetween(ctx, 3, 7) })
 	for _, plugin := range []string{"", "journal", "new"} {
 		s.show("observed by a finished run of '"+plugin+"'", func() (any, error) { return s.LastObserved(ctx, "ORDERS", plugin) })

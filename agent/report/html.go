@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -275,13 +274,12 @@ func (o overview) keyFigures() []keyFigure {
 // question does not apply. A target whose tasks were all skipped counts as not recoverable.
 func (o overview) countRecoverable() (figure, note string) {
 	var recoverable, circular, notAssessed int
-	isCircular := func(p record.Target) bool { return finding.Has(p.Findings, finding.CircularLog) }
 	for _, t := range o.targets {
 		switch {
 		case t.recoverable == monitor.Recoverable, t.recoverable == monitor.RecoverableAfterRestore:
 			recoverable++
 		case t.recoverable != monitor.NotAssessed, len(t.plans) == 0:
-		case slices.ContainsFunc(t.plans, isCircular):
+		case slices.ContainsFunc(t.plans, record.Target.IsCircular):
 			circular++
 		default:
 			notAssessed++

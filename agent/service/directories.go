@@ -77,6 +77,23 @@ func (s *Service) FallsBackToPackage() bool {
 	return s.ConfigPath == "" && s.DefaultConfig == "" && s.UsesPackage()
 }
 
+// PackageIsConfigured reports whether the package's directory has a configuration that this user can see.
+func (s *Service) PackageIsConfigured() bool {
+	files, _ := filepath.Glob(filepath.Join(s.Package.Config, "*.hcl")) // fails only for an invalid pattern
+	return s.Package.Config != "" && len(files) > 0
+}
+
+// warnIfPackageIsHidden warns if a default configuration, other than a simulator's, takes the place of
+// the agent's. A forgotten copy could lack the recovery window, and has a ledger of its own.
+func (s *Service) warnIfPackageIsHidden() {
+	path, found := s.FindConfig()
+	isDefault := found && s.ConfigPath == "" && s.DefaultConfig == ""
+	isSimulator := isDir(filepath.Join(path, SimulatorStateDirName))
+	if isDefault && !isSimulator && !s.Package.OnlyIfNamed && !s.UsesPackage() && s.PackageIsConfigured() {
+		s.Log.Warn("this is not the agent's configuration; remove it, or name the one that you mean with --config", "using", path, "agent", s.Package.Config)
+	}
+}
+
 // CheckConfigUser returns an error that says which user to be, if the configuration is the
 // package's and this user may not use it.
 func (s *Service) CheckConfigUser() error {

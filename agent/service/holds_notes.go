@@ -531,7 +531,10 @@ func (s *Session) checkLog(ctx context.Context, r *Receipt, segment, advice stri
 	snapshot, err := s.observe(ctx)
 	inventory := mergeInventories(snapshot)
 	if err == nil && inventory.IsCircular() {
-		r.warnf("this protects nothing, because the log of %s is circular: MQ overwrites its files, and no backup can be rolled forward", name)
+		r.warnf("this protects nothing in the log of %s, because that log is circular: MQ overwrites its files", name)
+		if r.Hold.ID != 0 {
+			r.warnf("the hold keeps only the FDC and trace files of the host")
+		}
 		return
 	}
 	if err == nil && len(inventory.Segments) == 0 {

@@ -57,6 +57,9 @@ func (s *Service) wrongLedgerHint() string {
 
 // OpenLedger opens the ledger for writing and creates it if necessary.
 func (s *Service) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
+	if s.hasEstate && s.usesPackageState() { // a simulated target may have the name of a real one
+		return nil, InvalidErrorf("a simulation must not be recorded in the agent's ledger in %s; name a separate state directory with --state", s.Package.State)
+	}
 	dir, options, err := s.findLedger()
 	if err != nil {
 		return nil, err

@@ -70,6 +70,8 @@ type Service struct {
 	// ignoreSimulatorState is set for a transcript. That normally comes from a real system,
 	// whose holds and notes are not in the simulator's ledger.
 	ignoreSimulatorState bool
+	// hasEstate is set if the targets are those of a named estate, and not those of the configuration.
+	hasEstate bool
 }
 
 // Override is a policy from another configuration, with that configuration's plugins.

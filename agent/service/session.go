@@ -93,8 +93,10 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	if err := s.CheckConfigUser(); err != nil { // even an emergency command would find no target
 		return nil, err
 	}
+	s.warnIfPackageIsHidden()
 	scoped := *s
 	scoped.ignoreSimulatorState = selection.Transcript != ""
+	scoped.hasEstate = selection.Estate != ""
 	fingerprint := s.ConfigFingerprint(selection.Policies) // before reading, so that a concurrent edit counts as a change
 	sess := &Session{Service: &scoped, selection: selection}
 	sess.checkConfig = func() error {

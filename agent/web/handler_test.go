@@ -438,7 +438,7 @@ func TestLedgerUnreachable(t *testing.T) {
 		s.addRun(failure("QM00000", "no route to host"))
 		s.expect("/", 200, "no route to host")
 		s.check(s.daemon.Ledger().Close())
-		s.expect("/", 200, "the ledger cannot be read", "no route to host", `"Holds">unknown`)
+		s.expect("/", 200, "the ledger cannot be read", "no route to host", "holds unknown")
 		s.expect("/readyz", 503, "the ledger cannot be read")
 		s.expect("/livez", 200, "ok")
 		s.expect("/targets/QM00000", 500)

@@ -146,7 +146,8 @@ func TestGoingLivePageWithStore(t *testing.T) {
 
 	s.inScript = []string{"QM2"}
 	s.uncomment(target)
-	s.match(monitorCommand, `\nQM1 +ok +apply .*\nQM2 +ok +plan `)
+	s.run("mqhk run")
+	s.match(monitorCommand, `\nQM1 +ok +apply .* 2026-01-.*\nQM2 +ok +plan `)
 	s.wantNight("QM1")
 	s.match("mqhk status", `\nQM1 +ok +apply +[\d.]+ MiB +\d+% +yes +2026-01-\d\d \d\d:\d\d `)
 	s.match("ls -R vault", `\.segment`)
@@ -156,6 +157,7 @@ func TestGoingLivePageWithStore(t *testing.T) {
 	s.editFile(policyFile, target, "")
 	s.editFile(policyFile, `mode = "plan"`, `mode = "apply"`)
 	s.editFile(policyFile, `# recovery_window = "16d"`, `recovery_window = "16d"`)
+	s.run("mqhk run")
 	s.run(monitorCommand)
 	s.wantNight("QM1", "QM2")
 	s.match("mqhk status", `\nWEB1 +ok +apply +- .* circular log `)
@@ -199,8 +201,10 @@ func TestNewcomersWayIsShort(t *testing.T) {
 
 	tested := []string{"mqhk init", "mqhk run", "mqhk plan QM1", "mqhk status", "mqhk status --verbose", monitorCommand}
 	for _, block := range commandBlock.FindAllStringSubmatch(page, -1) {
-		if command := strings.TrimSpace(block[1]); !slices.Contains(tested, command) {
-			t.Errorf("no test runs the page's command %q", command)
+		for command := range strings.SplitSeq(strings.TrimSpace(block[1]), "\n") {
+			if !slices.Contains(tested, command) {
+				t.Errorf("no test runs the page's command %q", command)
+			}
 		}
 	}
 }

@@ -125,7 +125,7 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	}
 	if losesBackups(plan.Changes) {
 		lines = append(lines, fmt.Sprintf("%s has no recovery window, so mqhk will then delete the log of each backup that has no note. "+
-			"If you rely on backups, first read docs/guides/backups.md.", r.Target.Name))
+			"If you rely on backups, or a script cleans this log, first read docs/guides/going-live.md.", r.Target.Name))
 	}
 	if len(instances) > 1 {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))

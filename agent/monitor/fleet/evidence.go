@@ -190,12 +190,12 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 // at a site that has only ever made dry runs.
 func (runs *taskRuns) backupsExpectedSince(mode policies.Mode, watch record.Watch) time.Time {
 	switch {
-	case mode != policies.Apply:
-		return runs.applySuccess.orZero().evidenceAt
-	case runs.planSuccess != nil:
-		return newerRun(runs.applySuccess, runs.planSuccess).evidenceAt
 	case runs.applySuccess != nil:
 		return runs.applySuccess.evidenceAt
+	case mode != policies.Apply:
+		return time.Time{}
+	case runs.planSuccess != nil:
+		return runs.planSuccess.evidenceAt
 	}
 	return watch.Since
 }

@@ -187,8 +187,8 @@ type taskRuns struct {
 	measuredSeq           int64
 	counters              Counters
 
-	// planSuccess is the last successful run on this host while the task was in mode plan. No apply
-	// was expected until then, so a task that has just gone live is not late.
+	// planSuccess is the last successful run on this host while the task was in mode plan. The first
+	// apply was not expected until then, so a task that has just gone live is not late.
 	planSuccess *Run
 
 	// These have no result, so they replace none of the above; see hasResult.
@@ -325,7 +325,7 @@ func (runs *taskRuns) missingRuns(task expectedTask, now, targetNow time.Time) (
 		return append(findings, finding.New(finding.RunOverdue, "a scheduled %s should have finished by %s", noun, monitor.FormatTime(deadline)))
 	case task.maxAge == 0 || !task.isScheduled() && mode != policies.Apply && runs.last == nil:
 		return findings
-	case isRecent(runs.planSuccess.orZero()):
+	case runs.applySuccess == nil && isRecent(runs.planSuccess.orZero()):
 		return findings
 	case success.Finished.IsZero():
 		overdue = finding.New(finding.RunOverdue, "no successful %s is recorded", noun)

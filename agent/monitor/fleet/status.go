@@ -65,8 +65,8 @@ type Target struct {
 	Recoverability monitor.Recoverability `json:"recoverable"`
 	Window         *monitor.Window        `json:"window,omitempty"` // nil without a recovery window
 	IsCircular     bool                   `json:"-"`                // see [monitor.Evidence.IsCircular]
-	// LogBytesFreed is the size of the segments that the applies of the last 24 hours have deleted.
-	LogBytesFreed int64 `json:"log_bytes_freed_24h"`
+	// LogBytesFreed24h is the size of the segments that the applies of the last 24 hours have deleted.
+	LogBytesFreed24h int64 `json:"log_bytes_freed_24h"`
 	// Observed is the time of the last watch, and Now the present time by the same clock.
 	Observed time.Time   `json:"observed,omitzero"`
 	Now      time.Time   `json:"-"`
@@ -221,7 +221,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.IsCircular = evidence.IsCircular()
 	t.isStandby = evidence.Watch.Standby
 	t.Mode = modeOf(tasks)
-	t.LogBytesFreed = f.freed[t.Name].total(now, evidence.Now)
+	t.LogBytesFreed24h = f.freed[t.Name].total(now, evidence.Now)
 	return t
 }
 

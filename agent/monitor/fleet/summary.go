@@ -27,7 +27,7 @@ func modeOf(tasks []expectedTask) policies.Mode {
 	return policies.Apply
 }
 
-// freedPeriod is the time that [Target.LogBytesFreed] covers.
+// freedPeriod is the time that [Target.LogBytesFreed24h] covers.
 const freedPeriod = 24 * time.Hour
 
 // freedLog has the recent tasks that have deleted segments of one target.
@@ -59,12 +59,12 @@ func (log freedLog) total(now, targetNow time.Time) int64 {
 	return total
 }
 
-// FreedText returns LogBytesFreed for a table. It is "-" if nothing was freed and nothing was expected to be.
+// FreedText returns LogBytesFreed24h for a table. It is "-" if nothing was freed and nothing was expected to be.
 func (t *Target) FreedText() string {
-	if t.LogBytesFreed == 0 && (t.Mode != policies.Apply || t.IsCircular) {
+	if t.LogBytesFreed24h == 0 && (t.Mode != policies.Apply || t.IsCircular) {
 		return "-"
 	}
-	return humanize.Bytes(t.LogBytesFreed)
+	return humanize.Bytes(t.LogBytesFreed24h)
 }
 
 // BackupsText says, for a table, after which time (UTC) a backup must have been started to be rolled forward.

@@ -88,6 +88,17 @@ func TestPackageDefaults(t *testing.T) {
 	h.expect(0, "history", "no ledger in "+h.userState)
 }
 
+func TestEstateStaysOutOfPackageLedger(t *testing.T) {
+	h := newPackageHost(t)
+	h.addTarget()
+	t.Setenv("MQHK_CONFIG", h.dirs.Config)
+	h.expect(4, "run --estate estate", "--state")
+	h.expect(4, "hold QM1 --reason trial --estate estate", "--state")
+	h.expect(0, "plan --estate estate")
+	h.expect(0, "run --estate estate --state own")
+	h.expect(0, "history", "no ledger in "+h.dirs.State)
+}
+
 func TestInitWritesToPackage(t *testing.T) {
 	h := newPackageHost(t)
 	h.must(os.Mkdir("mq", 0o700))
@@ -104,7 +115,22 @@ func TestInitWritesToPackage(t *testing.T) {
 	h.expect(4, line, "already has a configuration")
 	if os.Geteuid() == 0 {
 		h.must(os.Chown(h.dirs.Config, 54321, -1))
+		h.expect(4, line, "sudo -u '#54321' mqhk")
+		h.must(os.Remove(filepath.Join(h.dirs.Config, "site.hcl")))
+		h.must(os.Remove(filepath.Join(h.dirs.Config, "policy.hcl")))
 		h.expect(0, line, "mqhk.d/site.hcl", "the service does not read")
+	}
+}
+
+func TestHiddenPackageIsNamed(t *testing.T) {
+	const warning = "not the agent's configuration"
+	h := newPackageHost(t)
+	h.expect(0, "sim init QM2 --platform multiplatforms --pages 64 --no-sync --configure --estate other")
+	before := h.expect(0, "status")
+	h.addTarget()
+	h.expect(0, "status", "QM2", warning, h.dirs.Config)
+	if others := before + h.expect(0, "status --config mqhk.d"); strings.Contains(others, warning) {
+		t.Errorf("there is a warning although nothing is hidden:\n%s", others)
 	}
 }
 

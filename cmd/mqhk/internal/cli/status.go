@@ -249,7 +249,7 @@ func writeActiveHolds(out *cliutil.Text, status service.Status) {
 	for _, h := range status.Holds {
 		line := h.Target + " held: " + formatHold(h, time.UTC)
 		if slices.ContainsFunc(status.Targets, func(t *fleet.Target) bool { return t.Name == h.Target && t.IsCircular }) {
-			line += "; this protects nothing, because the log is circular"
+			line += "; this protects nothing in the log, which is circular"
 		}
 		out.Wrapped(continuation, line)
 	}

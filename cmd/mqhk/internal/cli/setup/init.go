@@ -82,8 +82,7 @@ and policy.hcl. They go to /etc/mqhk if you own that directory and have no other
 configuration, and otherwise to ./mqhk.d or the directory named by --config.
 Run it as the user who will run mqhk, normally a member of group mqm. It changes no
 queue manager and never overwrites a configuration. Every run is a dry run until
-you set mode = "apply" in policy.hcl. If you back up queue manager data, first set
-recovery_window there; see docs/guides/backups.md.
+you set mode = "apply" in policy.hcl; see docs/guides/going-live.md.
 
 A queue manager that is not running on this host, or that you cannot query, is
 commented out in site.hcl unless you specify --all. For the queue managers of
@@ -139,7 +138,11 @@ func (a *app) checkFlags(isSet func(string) bool) error {
 
 func (a *app) run(ctx context.Context) error {
 	svc := a.Service()
-	if _, isOwn := acl.Owner(a.Package.Config); isOwn && svc.FallsBackToPackage() {
+	// A second configuration for the same queue managers would not know the recovery windows of the first.
+	if _, isOwn := acl.Owner(a.Package.Config); svc.FallsBackToPackage() && (isOwn || svc.PackageIsConfigured()) {
+		if err := svc.CheckConfigUser(); err != nil {
+			return err
+		}
 		a.ConfigPath = a.Package.Config
 	}
 	if err := checkUnconfigured(a.ConfigDir()); err != nil {
