@@ -23,6 +23,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/policies"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 // The channels of a site. The pager has the default events; the chat also has warnings.
@@ -107,7 +108,7 @@ func (s *site) do(script string) string {
 		}
 		out.Reset()
 		var stderr bytes.Buffer
-		status := mqhktest.Execute(append([]string{"--config", s.path("config"), "--state", s.path("state")}, args...), nil, &out, &stderr)
+		status := harness.Execute(append([]string{"--config", s.path("config"), "--state", s.path("state")}, args...), &out, &stderr)
 		if status != 0 && !mayFail {
 			s.Fatalf("mqhk %s: exit %d\n%s%s", line, status, &out, &stderr)
 		}

@@ -26,8 +26,8 @@ var buildDir string
 
 // buildMqhk returns the path of the real program, which is smaller than the test binary.
 func buildMqhk(b *testing.B) string {
-	b.Setenv("MQHK_CONFIG", b.TempDir()) // otherwise the real program reads /etc/mqhk
 	b.Helper()
+	b.Setenv("MQHK_CONFIG", b.TempDir()) // otherwise the real program reads /etc/mqhk
 	if buildDir == "" {
 		dir, err := os.MkdirTemp("", "mqhk-bench-") //nolint:usetesting // all benchmarks share it
 		if err != nil {

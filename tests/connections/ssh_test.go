@@ -102,7 +102,7 @@ func testMultiplatformsOverSSH(t *testing.T, kind string) {
 		t.Errorf("plan on the transcript:\n%s", plan)
 	}
 
-	remote(`APPLY: archived [1-9][0-9]* and deleted [1-9]`, "run", "--policy", "fast-startup", "--apply")
+	remote(`(?s)APPLY: deleted [1-9].*mqhk archived [1-9]`, "run", "--policy", "fast-startup", "--apply")
 	if status := sim("mqsc", "QM2", "DISPLAY QMSTATUS LOG"); strings.Contains(status, "ARCHLOG(S0000000.LOG)") {
 		t.Errorf("the extents of QM2 were not marked as archived:\n%s", status)
 	}

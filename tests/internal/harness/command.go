@@ -9,6 +9,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -19,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -32,9 +34,48 @@ const (
 	ExitInterrupted = 130
 )
 
-// Execute runs a command line in the test's process, and returns its exit code.
+// Execute runs a command line in the test's process, and returns its exit code. It joins the
+// wrapped lines of mqhk status, because where they break depends on the length of paths and host
+// names. In a script, "exec mqhk status" shows them as they are.
 func Execute(args []string, stdout, stderr io.Writer) int {
-	return mqhktest.Execute(args, nil, stdout, stderr)
+	if !isStatus(args) {
+		return mqhktest.Execute(args, nil, stdout, stderr)
+	}
+	var wrapped strings.Builder
+	status := mqhktest.Execute(args, nil, &wrapped, stderr)
+	fmt.Fprint(stdout, unwrapStatus(wrapped.String()))
+	return status
+}
+
+func isStatus(args []string) bool {
+	return slices.Contains(args, "status") && !slices.Contains(args, "sim")
+}
+
+// continuedLine matches the indent and the first word or command of a line that may continue another.
+var continuedLine = lazyregexp.New("^( {2}| {6})((?:`[^`]*`|\\S)+)")
+
+// unwrapStatus joins the lines that mqhk status has broken because the next word did not fit.
+func unwrapStatus(text string) string {
+	if strings.HasPrefix(text, "{") {
+		return text
+	}
+	const width = 120
+	var out strings.Builder
+	previous := ""
+	for i, line := range strings.Split(text, "\n") {
+		match := continuedLine.FindStringSubmatch(line)
+		isInRemedy := strings.HasPrefix(previous, "  ") && !strings.HasPrefix(previous, "   ")
+		switch {
+		case match != nil && isInRemedy == (match[1] == "  ") && len(previous)+1+len(match[2]) > width:
+			out.WriteString(" " + strings.TrimSpace(line))
+		case i > 0:
+			out.WriteString("\n" + line)
+		default:
+			out.WriteString(line)
+		}
+		previous = line
+	}
+	return out.String()
 }
 
 // Run runs a command line and returns its output. It fails the test if the command

@@ -15,7 +15,6 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -147,56 +146,19 @@ var scriptVariables = []string{"HOME", "USERPROFILE", "PATH", "TMPDIR", "TMP", "
 	"HOOK", "LEDGER", "IDENTITY", "ACCESS_KEY", "SECRET_KEY", "ENDPOINT"}
 
 // runMqhk runs the script command "mqhk" and returns its exit status.
-// It unwraps the lines of "mqhk status", because where they break depends on the length of paths.
-// Use "exec mqhk status" to see them as they are.
 func runMqhk(ts *testscript.TestScript, args []string) int {
-	if len(args) == 0 || args[0] != "status" {
-		if !testrun.Shortcuts() {
-			return runProgram(ts, append([]string{"mqhk"}, args...))
-		}
+	if testrun.Shortcuts() {
 		defer enterScript(ts)()
 		return Execute(args, ts.Stdout(), ts.Stderr())
 	}
-	var stdout, stderr strings.Builder
-	var status int
-	if testrun.Shortcuts() {
-		defer enterScript(ts)()
-		status = Execute(args, &stdout, &stderr)
-	} else {
-		status = runProgram(ts, append([]string{"mqhk"}, args...))
-		stdout.WriteString(ts.ReadFile("stdout"))
-		stderr.WriteString(ts.ReadFile("stderr"))
+	status := runProgram(ts, append([]string{"mqhk"}, args...))
+	if isStatus(args) { // as in Execute
+		stdout := ts.ReadFile("stdout")
+		stderr := ts.ReadFile("stderr")
+		fmt.Fprint(ts.Stdout(), unwrapStatus(stdout))
+		fmt.Fprint(ts.Stderr(), stderr)
 	}
-	fmt.Fprint(ts.Stdout(), UnwrapStatus(stdout.String()))
-	fmt.Fprint(ts.Stderr(), stderr.String())
 	return status
-}
-
-// continuedLine matches the indent and the first word or command of a line that may continue another.
-var continuedLine = lazyregexp.New("^( {2}| {6})((?:`[^`]*`|\\S)+)")
-
-// UnwrapStatus joins the lines that mqhk status has broken because the next word did not fit.
-func UnwrapStatus(text string) string {
-	if strings.HasPrefix(text, "{") {
-		return text
-	}
-	const width = 120
-	var out strings.Builder
-	previous := ""
-	for i, line := range strings.Split(text, "\n") {
-		match := continuedLine.FindStringSubmatch(line)
-		isInRemedy := strings.HasPrefix(previous, "  ") && !strings.HasPrefix(previous, "   ")
-		switch {
-		case match != nil && isInRemedy == (match[1] == "  ") && len(previous)+1+len(match[2]) > width:
-			out.WriteString(" " + strings.TrimSpace(line))
-		case i > 0:
-			out.WriteString("\n" + line)
-		default:
-			out.WriteString(line)
-		}
-		previous = line
-	}
-	return out.String()
 }
 
 // enterScript calls [Enter] with the directory and the variables of a script.

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 // mqhk runs a command line with a state directory, and checks its exit status and output.
@@ -22,7 +23,7 @@ func (s *site) mqhk(state, command string, wantSuccess bool, wantText string) st
 	file, err := os.Create(path)
 	must(s.t, err)
 	defer file.Close()
-	code := mqhktest.Execute(append([]string{"--config", s.config, "--state", state}, strings.Fields(command)...), nil, file, file)
+	code := harness.Execute(append([]string{"--config", s.config, "--state", state}, strings.Fields(command)...), file, file)
 	output, err := os.ReadFile(path)
 	must(s.t, err)
 	if text := string(output); (code == 0) != wantSuccess || !strings.Contains(text, wantText) || strings.Contains(text, pgtest.Password) {

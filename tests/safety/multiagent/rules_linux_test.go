@@ -76,7 +76,7 @@ func (p hostPair) expect(host string, wantStatus int, wantText string, args ...s
 	p.t.Helper()
 	var output bytes.Buffer
 	global := []string{"--config", filepath.Join(p.dir, host+".d"), "--state", filepath.Join(p.dir, host)}
-	status := mqhktest.Execute(append(global, args...), nil, &output, &output)
+	status := harness.Execute(append(global, args...), &output, &output)
 	if status != wantStatus || !strings.Contains(output.String(), wantText) {
 		p.t.Fatalf("mqhk %s on %s: want exit status %d and %q, got %d and\n%s", args, host, wantStatus, wantText, status, &output)
 	}
