@@ -3,8 +3,10 @@ package ledger
 import (
 	"context"
 	"fmt"
+	"strconv"
 	"time"
 
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -39,7 +41,8 @@ func NewObservation(inv recovery.Inventory) Observation {
 // isTracked reports whether recovery points of this kind are compared across runs.
 func isTracked(k recovery.RangeKind) bool { return k == recovery.Restart || k == recovery.Media }
 
-// RecordObservation records the position of each recovery point that has moved.
+// RecordObservation records the position of each recovery point that has moved, and the time at which
+// the log was found reverted.
 func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 	op := "recording the observation of " + obs.Target
 	if err := validateField("target", obs.Target, requiredField); err != nil {
@@ -49,7 +52,11 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 		return fmt.Errorf("%s: the observation time is missing", op)
 	}
 	return l.update(ctx, op, func(w *writeTx) error {
-		if obs.Reverted { // the new points must sort last, although the target's clock may have gone back too
+		if obs.Reverted {
+			if err := w.recordRevert(obs); err != nil {
+				return err
+			}
+			// The new points must sort last, although the target's clock may have gone back too.
 			var latest int64
 			if err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM recovery_point WHERE target = ?", obs.Target).Scan(&latest); err != nil {
 				return err
@@ -63,6 +70,17 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 		}
 		return nil
 	})
+}
+
+// recordRevert adds a row of [agentstate.RevertedKind] to the table recovery_point.
+func (w *writeTx) recordRevert(obs Observation) error {
+	var lastID int64
+	if err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(seq), 0) FROM audit_log").Scan(&lastID); err != nil {
+		return err
+	}
+	_, err := w.exec("INSERT INTO recovery_point (target, kind, at, library, segment, position, lineage) VALUES (?, ?, ?, '', '', ?, ?)",
+		obs.Target, agentstate.RevertedKind, toNanos(obs.At), strconv.FormatInt(lastID, 10), obs.Lineage)
+	return err
 }
 
 // recordPoint adds a recovery point to the table recovery_point, unless the latest row of its kind

@@ -104,6 +104,9 @@ func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sideca
 	if !sidecar.ReleasedBefore.IsZero() {
 		history = append(history, agentstate.Observation{At: sidecar.ReleasedBefore.UTC(), Kind: agentstate.ReleasedKind})
 	}
+	if !sidecar.RevertedAt.IsZero() {
+		history = append(history, agentstate.Observation{At: sidecar.RevertedAt.UTC(), Kind: agentstate.RevertedKind})
+	}
 	if !now.IsZero() {
 		history = append(history, agentstate.Observation{At: now.UTC(), Kind: agentstate.ClockKind})
 	}

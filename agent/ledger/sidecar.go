@@ -32,6 +32,8 @@ type Sidecar struct {
 	// ReleasedBefore tells the other ledgers that the log of older backups is not lost, but has
 	// left the recovery window. It permits no deletion.
 	ReleasedBefore time.Time `json:"released_before,omitzero"`
+	// RevertedAt is when an apply last found that the log had gone back to an older state.
+	RevertedAt time.Time `json:"reverted_at,omitzero"`
 	// Runs lists the latest runs that archived from this log, oldest first. They tell a
 	// failover partner's copies from a clone's.
 	Runs  []string `json:"runs,omitempty"`
@@ -183,8 +185,12 @@ func (s *Sidecar) clearLocalFields() {
 	}
 }
 
-// Observe stores the lineage and the recovery points of an observation of a Multiplatforms log.
+// Observe stores whether an observation has found the log reverted, and on Multiplatforms its lineage
+// and recovery points.
 func (s *Sidecar) Observe(obs Observation) {
+	if obs.Reverted {
+		s.RevertedAt = normalizeTime(obs.At)
+	}
 	points := make(map[string]string)
 	for _, p := range obs.Points {
 		points[p.Kind.String()] = p.Segment

@@ -148,6 +148,7 @@ func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot
 	return r.WriteSidecar(ctx, j.target, func(s *ledger.Sidecar) {
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
+		observation.Reverted = snap.Reverted
 		s.Observe(observation)
 		if released := snap.Inventories[0].Backups.ReleasedBy(j.keptWindow()); !released.IsZero() {
 			s.ReleasedBefore = released.UTC()

@@ -14,6 +14,10 @@ import (
 // A lineage identifies a Multiplatforms log by its QMID and its timelines.
 const LineageKind = "lineage"
 
+// RevertedKind is the kind of an [Observation] that says when an apply found that the log had gone back to
+// an older state. Position, if known, is the highest ID that a note could have had then.
+const RevertedKind = "reverted"
+
 // The kinds of [Observation] for a recovery window.
 const (
 	BackupPointKind   = "backup-point"   // a [recovery.BackupPoint]; on z/OS, Segment is the member

@@ -31,9 +31,12 @@ type Observer struct {
 	// operators' holds, which block deletion
 	Holds []agentstate.Hold
 	// what earlier runs recorded about the target
-	Lineage    string         // see [agentstate.LineageKind]; empty if unknown
-	PastPoints []PastPoint    // recovery points that earlier runs observed, oldest first
-	Failures   []QueryFailure // optional queries that failed
+	Lineage    string      // see [agentstate.LineageKind]; empty if unknown
+	PastPoints []PastPoint // recovery points that earlier runs observed, oldest first
+
+	revertedAt    time.Time      // when an apply last found that the log had gone back, or zero
+	lastOldNoteID int64          // a note with this ID or a lower one was added before that
+	Failures      []QueryFailure // optional queries that failed
 }
 
 // Omissions are checks that an observation leaves out, because its caller decides nothing on them.

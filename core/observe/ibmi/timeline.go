@@ -65,6 +65,7 @@ func (jr *journalReader) buildInventory() {
 	}
 	inv.PublishedIsUnnamed = jr.firstReading.deleted
 	jr.compareWithEarlierRuns()
+	jr.CheckNotesAfterRevert(jr.notes)
 	for _, required := range noted {
 		required.From -= recovery.Position(dropped)
 		inv.Required = append(inv.Required, required)

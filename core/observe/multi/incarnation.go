@@ -226,6 +226,7 @@ func (r *logReader) resolveLineage() {
 	default:
 		r.distrustDivergedCopies()
 	}
+	r.AddRevert(r.incarnation.divergedAt()) // version 0.5.0 recorded a revert only there
 	// A creation time in the future is ignored: it would hide all history.
 	if at := observe.CreationTime(r.incarnation.qmid); !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
 		r.created = at

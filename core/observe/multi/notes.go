@@ -24,6 +24,7 @@ func (r *logReader) addNoteRanges() {
 			r.holdForNote(n, "has an unknown kind")
 		}
 	}
+	r.CheckNotesAfterRevert(r.notes)
 }
 
 // notedSaved returns the time of the latest "saved" note for each extent number. Notes

@@ -23,6 +23,15 @@ const flipByte = "flip-byte"
 // checkpointFile is needed for a restart, but mqhk does not check it.
 const checkpointFile = "amqalchk.fil"
 
+// isCutOff reports whether a structure could not be recovered because no member can reach the coupling
+// facility. RECOVERABLE is about the log and the backups, which are complete, and the lost connectivity is a
+// critical finding of its own. The check after the repair shows that the recovery then works.
+func (s *truthSite) isCutOff(a answer, failure error) bool {
+	const unreachable = "00C5004F"
+	isReported := a.State == "critical" && a.hasFinding("structure-error")
+	return s.hasFault("lose-connectivity") && isReported && strings.Contains(failure.Error(), unreachable)
+}
+
 // isCheckpointFault reports whether a recovery has failed because of a fault in checkpointFile.
 func (s *truthSite) isCheckpointFault(failure error) bool {
 	return strings.Contains(fmt.Sprint(s.injected), checkpointFile) && strings.Contains(failure.Error(), checkpointFile)
@@ -231,6 +240,9 @@ func (s *truthSite) tryFault(args []string) bool {
 // log that the restore has discarded. mqhk cannot notice such a restore; see docs/limits.md.
 func (s *truthSite) discardUnseenBackups(restoredDir string) {
 	i := slices.IndexFunc(s.backups, func(b dataBackup) bool { return b.dir == restoredDir })
+	for later := i + 1; later < len(s.backups); later++ {
+		s.backups[later].isDiscarded = true
+	}
 	if s.backups[i].started.After(s.lastRun) {
 		s.backups = s.backups[:i+1]
 	}
@@ -274,7 +286,9 @@ func (s *truthSite) repair() {
 	for _, unit := range s.units {
 		s.do("fault", s.name, "end-unit", unit, "commit")
 	}
-	if s.hasFault("restore") { // one apply stops, to report that the log has gone back
+	if s.hasFault("restore") && s.setup.platform != "zos" {
+		s.followStepsAfterRestore()
+	} else if s.hasFault("restore") {
 		s.ask("--apply")
 	}
 	s.takeBackup(false)
@@ -282,6 +296,44 @@ func (s *truthSite) repair() {
 	if !isRestored { // its alarm asks for a restore that succeeds
 		s.restoreLog("--needed")
 	}
+}
+
+// followStepsAfterRestore takes the steps of "After you have restored the log" in docs/guides/backups.md.
+// The restore has brought back an older mqhk.json, so an instance may lack a hold or note of the other.
+func (s *truthSite) followStepsAfterRestore() {
+	s.ask()
+	for _, hold := range s.listEntries("hold") {
+		if hold.Target != s.label && hold.Reason == "case" {
+			s.must(s.mqhk(local, "hold", s.label, "--reason", hold.Reason))
+			s.must(s.mqhk(local, "hold", "lift", fmt.Sprint(hold.ID)))
+		}
+	}
+	s.ask("--apply") // it stops, to report that the log has gone back
+	if !s.ask().hasFinding("note-position-unknown") {
+		return
+	}
+	i := slices.IndexFunc(s.backups, func(b dataBackup) bool { return b.isNoted })
+	notes := s.listEntries("note")
+	if s.backups[i].isDiscarded {
+		s.backups = slices.Delete(s.backups, i, i+1)
+	} else {
+		s.mqhk(local, "note", "data-backup", s.label, "--segment", notes[0].Segment)
+	}
+	for _, note := range notes {
+		s.mqhk(local, "note", "end", note.Target, fmt.Sprint(note.ID)) // it may have ended with that of the other instance
+	}
+	s.counts["notes that were checked after a restore"]++
+}
+
+// entry is a hold or a note.
+type entry struct {
+	ID                      int
+	Target, Reason, Segment string
+}
+
+func (s *truthSite) listEntries(kind string) (entries []entry) {
+	s.decode(s.must(s.mqhk(local, kind, "list", "--format", "json")), &entries)
+	return entries
 }
 
 func (s *truthSite) hasFault(name string) bool {

@@ -39,7 +39,10 @@ func (s *truthSite) tryRecoveries(mayRestore bool) truth {
 		}},
 	}
 	begin := s.clock().Add(-truthWindow)
-	owed := slices.IndexFunc(s.backups, func(b dataBackup) bool { return b.isNoted || b.wasPromised && b.started.After(begin) })
+	owed := slices.IndexFunc(s.backups, func(b dataBackup) bool {
+		isWarnedOf := b.isDiscarded && s.doubtsNote // mqhk cannot know which backup was restored, so a warning is all it owes
+		return b.isNoted && !isWarnedOf || b.wasPromised && b.started.After(begin)
+	})
 	if owed >= 0 {
 		recoveries = append(recoveries, s.rollForward(s.backups[owed]))
 	}

@@ -163,6 +163,7 @@ type truthSite struct {
 	backups           []dataBackup // oldest first
 	lastRun           time.Time
 	promisedSince     time.Time  // the date of usable backups at that run, or zero
+	doubtsNote        bool       // that run has warned that the noted backup may belong to a discarded log
 	needsLargerDisk   bool       // that run has warned that the oldest backups need one
 	units             []string   // the numbers of the units of work that were opened
 	injected          [][]string // each fault with its arguments
@@ -177,6 +178,7 @@ type dataBackup struct {
 	started              time.Time
 	mediaSegment         int // of the media recovery point at that time
 	isNoted, wasPromised bool
+	isDiscarded          bool // an older backup of data and log has been restored since
 }
 
 // newTruthSite returns a healthy site with some days of history. Sites with the same root and
@@ -366,6 +368,7 @@ func (s *truthSite) ask(flags ...string) answer {
 		s.backups[i].wasPromised = isStillPromised || isUsable(b, s.promisedSince)
 	}
 	s.trace = append(s.trace, fmt.Sprintf("# %s at %s; usable since %s", a.Recoverable, s.clock().Format(simTime), s.promisedSince.Format(simTime)))
+	s.doubtsNote = a.hasFinding("note-position-unknown")
 	s.needsLargerDisk = false
 	for _, f := range a.Findings {
 		if f.Code == "no-room-to-restore" && f.Object == "recovery window" {
@@ -402,6 +405,8 @@ func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
 	switch {
 	case truth.failure != nil && promiseOf[a.Recoverable] == "kept" && (isHidden || s.isCheckpointFault(truth.failure)):
 		s.counts["answers excused by a hidden fault"]++
+	case truth.failure != nil && !isRepaired && s.isCutOff(a, truth.failure):
+		s.counts["recoveries without connectivity"]++
 	case truth.failure != nil && promiseOf[a.Recoverable] == "kept":
 		wrong("yes, but a recovery fails", truth.failure)
 	case truth.failure != nil:
