@@ -95,6 +95,8 @@ type Run struct {
 	Plan string `json:"plan,omitempty"`
 	// PlanExpires is the time until which the saved plan that was written can be applied, RFC 3339.
 	PlanExpires string `json:"plan_expires,omitempty"`
+	// PlanExpiresEarly is set if that is in less than 24 hours, because the last run on a target with a recovery window was too long ago.
+	PlanExpiresEarly bool `json:"plan_expires_early,omitempty"`
 	// Released lists the tasks that other runs could repeat before this one ended.
 	Released []Released `json:"released,omitempty"`
 }
@@ -323,6 +325,7 @@ type Scenario struct {
 //   - archived+removed-by-mq: likewise, after mqhk has copied it to the store
 //   - not-deleted: it is eligible for deletion, but the delete was not allowed, was skipped or has failed
 //   - unknown: mqhk has tried to delete it, and the next apply finds out whether that worked
+//   - archived+not-deleted, archived+unknown: likewise, after mqhk has copied it to the store
 //   - absent: it was not on the system when the apply began
 type Segment struct {
 	Name         string `json:"name"`              // as IBM MQ names it

@@ -18,7 +18,9 @@ const (
 	RemovedByMQ        Result = "removed-by-mq"
 	ArchivedAndRemoved Result = "archived+removed-by-mq"
 	NotDeleted         Result = "not-deleted"
+	ArchivedNotDeleted Result = "archived+not-deleted"
 	ResultUnknown      Result = "unknown"
+	ArchivedAndUnknown Result = "archived+unknown"
 	Absent             Result = "absent"
 )
 

@@ -119,6 +119,10 @@ func (o overview) announcements() []string {
 	switch {
 	case o.Run.PlanExpires != "":
 		sentences = append(sentences, fmt.Sprintf("Saved plan %s", o.Run.Plan), fmt.Sprintf("It can be applied once, until %s.", o.Run.PlanExpires))
+		if o.Run.PlanExpiresEarly {
+			sentences = append(sentences, "That is early, because a recovery window keeps more log 26 hours after the last run. "+
+				"For a plan that lasts 24 hours, first run `mqhk run`, which changes nothing, and then save a new plan.")
+		}
 	case o.Run.Plan != "":
 		sentences = append(sentences, fmt.Sprintf("Saved plan %s", o.Run.Plan))
 	}

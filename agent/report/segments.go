@@ -99,7 +99,7 @@ const (
 
 func verdictCell(verdict string) cell {
 	switch kind := recovery.ParseVerdictKind(verdict); {
-	case verdict == notDeleted || verdict == resultUnknown || kind.Deletes() || kind == recovery.Defer:
+	case strings.HasSuffix(verdict, notDeleted) || strings.HasSuffix(verdict, resultUnknown) || kind.Deletes() || kind == recovery.Defer:
 		return styled(toneWarning, verdict)
 	case kind == recovery.Lost:
 		return styled(toneError, verdict)
@@ -118,7 +118,9 @@ var resultTexts = map[record.Result]string{
 	record.RemovedByMQ:        "removed by MQ",
 	record.ArchivedAndRemoved: "archived, removed by MQ",
 	record.NotDeleted:         notDeleted,
+	record.ArchivedNotDeleted: "archived, " + notDeleted,
 	record.ResultUnknown:      resultUnknown,
+	record.ArchivedAndUnknown: "archived, " + resultUnknown,
 }
 
 // segmentResults returns a copy of the plan's segments, and the heading for their verdicts.
@@ -194,7 +196,7 @@ func segmentSummary(plan record.Target, isDryRun bool) table {
 // rank orders the rows of a table that is cut short.
 func rank(s record.Segment) int {
 	switch {
-	case s.Verdict == recovery.Lost.String() || s.Verdict == resultUnknown:
+	case s.Verdict == recovery.Lost.String() || strings.HasSuffix(s.Verdict, resultUnknown):
 		return -1
 	case s.Verdict == recovery.Keep.String() && s.Afterwards == "":
 		return 1

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
@@ -30,6 +31,9 @@ var ErrNothingToSave = errors.New("the plan has no actions to perform")
 // plan would run them all, so that the policy that keeps least would decide.
 var ErrAlternatives = errors.New("a comparison of policies cannot be saved")
 
+var errExpiresAtOnce = errors.New("it would expire at once, because a recovery window keeps more log 26 hours after the last run; " +
+	"run `mqhk run`, which changes nothing, and then save the plan again")
+
 // PlanToSave is like [Plan], and also returns the plan in a form that can be saved and
 // applied later. Tasks that are blocked or have nothing to do are omitted; if none remain,
 // the error is [ErrNothingToSave]. It may also wrap [ErrAlternatives].
@@ -37,6 +41,7 @@ func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan
 	r := newRunner(opts).dryRunner()
 	r.isSaving = true
 	defer r.stopPlugins()
+	started := opts.Now()
 	rec, results, err := r.plan(ctx)
 	if err != nil {
 		return rec, planfile.Plan{}, err
@@ -45,17 +50,35 @@ func PlanToSave(ctx context.Context, opts Options) (record.Record, planfile.Plan
 		return rec, planfile.Plan{}, err
 	}
 	var tasks []planfile.Task
+	validFor := planfile.MaxAge
 	for _, res := range results {
 		if res.saved != nil && res.record.HasWork() {
 			tasks = append(tasks, withMarks(*res.saved, res))
+			validFor = min(validFor, res.savedFor)
 		}
 	}
 	if len(tasks) == 0 {
 		return rec, planfile.Plan{}, ErrNothingToSave
 	}
 	slices.SortFunc(tasks, func(a, b planfile.Task) int { return strings.Compare(a.String(), b.String()) })
-	saved, err := planfile.New(opts.Now(), opts.Host, tasks)
+	if validFor <= opts.Now().Sub(started) {
+		return rec, planfile.Plan{}, errExpiresAtOnce
+	}
+	saved, err := planfile.New(started, validFor, opts.Host, tasks)
 	return rec, saved, err
+}
+
+// savedPlanValidity returns how long the guard will accept a job's actions. It refuses deletions
+// once a recovery window has grown for lack of runs.
+func savedPlanValidity(j job, inventories []recovery.Inventory) time.Duration {
+	const timeToPlan = 10 * time.Minute // an apply checks the expiry before it plans again
+	validFor := planfile.MaxAge
+	for _, inv := range inventories {
+		if remaining, grows := inv.Backups.TimeUntilWindowGrows(j.keptWindow()); grows {
+			validFor = min(validFor, remaining-timeToPlan)
+		}
+	}
+	return validFor
 }
 
 func checkNoAlternatives(rec record.Record) error {

@@ -88,7 +88,7 @@ func TestOutdatedSavedPlanIsRejected(t *testing.T) {
 		}, "unsaved"},
 		{"a segment changed", planfile.SegmentChanged, func(fixture *journalFixture, plan *planfile.Plan) { // as if its name had been reused
 			plan.Tasks[0].Actions[0].Fingerprint = "attached 2026-05-01"
-			changed, err := planfile.New(plan.Created, plan.Host, plan.Tasks)
+			changed, err := planfile.New(plan.Created, planfile.MaxAge, plan.Host, plan.Tasks)
 			fixture.must(err)
 			*plan = changed
 		}, "unsaved"},

@@ -28,6 +28,7 @@ type result struct {
 
 	// These fields are for the steps of the run that follow its jobs.
 	saved       *planfile.Task    // if the run saves its plan
+	savedFor    time.Duration     // how long that plan can wait for its apply
 	copies      *copycheck.Needed // nil if the job has not observed a log with stores
 	images      *sdk.ImageHistory // what the plans have learned about media images
 	keptLog     *disk.KeptLog     // from the last plan; nil if no plan has judged the space

@@ -59,6 +59,7 @@ func (r *runner) planTask(ctx context.Context, res *result, shared *targetState,
 	}
 	if r.isSaving {
 		res.saved = savedTask(j, pluginRecord(j.task.Plugin, proposed.plugin), checked, res.facts.Unplanned)
+		res.savedFor = savedPlanValidity(j, proposed.inventories)
 	}
 	return nil
 }

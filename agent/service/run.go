@@ -59,7 +59,8 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	}
 	s.Log.Info("the plan was written", "file", request.SaveTo, "id", plan.ID)
 	result.Run.Plan = plan.ID
-	result.Run.PlanExpires = plan.Expires().Format(time.RFC3339)
+	result.Run.PlanExpires = plan.Expires.Format(time.RFC3339)
+	result.Run.PlanExpiresEarly = plan.Expires.Sub(plan.Created) < planfile.MaxAge
 	return sess.withKnownLosses(ctx, result), nil
 }
 

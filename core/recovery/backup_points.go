@@ -109,6 +109,22 @@ func (h BackupHistory) keptFrom(window time.Duration) Position {
 	return from
 }
 
+// TimeUntilWindowGrows returns how long it takes until a window keeps more log than now, if no run
+// records a point meanwhile. The time since the last point then becomes an unusual gap, which does not
+// count. It returns false if the window keeps no more log for that reason.
+func (h BackupHistory) TimeUntilWindowGrows(window time.Duration) (time.Duration, bool) {
+	if len(h.Past) == 0 {
+		return 0, false
+	}
+	gapBegins := h.Past[len(h.Past)-1].At.Add(maxUsualGap)
+	later := h
+	later.Now = gapBegins.Add(time.Second)
+	if h.Now.After(gapBegins) || later.keptFrom(window) >= h.keptFrom(window) {
+		return 0, false
+	}
+	return gapBegins.Sub(h.Now), true
+}
+
 // NeededFrom returns the position from which the window of any task may need the log, for the
 // operations that have no rule, such as a prune or a restore. It is 0 if they may need all of it,
 // and beyond any segment if they need none. A promise counts until a run ends it, even if the

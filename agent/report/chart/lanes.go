@@ -84,6 +84,8 @@ var resultStyles = map[record.Result]Style{
 	record.RemovedByMQ:        {"delete", "removed by MQ"},
 	record.ArchivedAndRemoved: {"archive-delete", "archived and removed by MQ"},
 	record.NotDeleted:         {"defer", "not deleted"},
+	record.ArchivedNotDeleted: {"defer", "archived, not deleted"},
+	record.ArchivedAndUnknown: {"other", "archived, outcome unknown"},
 	record.ResultUnknown:      {"other", "outcome unknown"},
 }
 

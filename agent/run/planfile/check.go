@@ -21,7 +21,7 @@ type Reason string
 
 // The reasons.
 const (
-	TooOld                Reason = "too-old"                  // made more than 24 hours ago, or in the future
+	TooOld                Reason = "too-old"                  // it has expired, or was made in the future
 	TargetUnknown         Reason = "target-unknown"           // the target is not configured, or cannot be observed
 	PolicyDiffers         Reason = "policy-differs"           // the policy has changed
 	PluginDiffers         Reason = "plugin-differs"           // the plugin's name, version, binary or script has changed
@@ -45,7 +45,7 @@ func (e *RejectedError) Error() string {
 }
 
 const (
-	maxAge       = 24 * time.Hour // how long a plan may wait for approval
+	MaxAge       = 24 * time.Hour // how long a plan may wait for approval
 	maxClockSkew = time.Minute    // how far this host's clock may lag the planning host's
 )
 
@@ -65,8 +65,10 @@ type State struct {
 // that cannot be compared counts as changed.
 func (p Plan) Check(now time.Time, saved Task, current State) error {
 	switch age := now.Sub(p.Created); {
-	case age > maxAge:
-		return saved.Reject(TooOld, "it was made at %s, and is valid for %s", p.Created.Format(time.RFC3339), maxAge)
+	case age > MaxAge:
+		return saved.Reject(TooOld, "it was made at %s, and is valid for %s", p.Created.Format(time.RFC3339), MaxAge)
+	case !p.Expires.IsZero() && now.After(p.Expires):
+		return saved.Reject(TooOld, "it expired at %s; run `mqhk run`, and then save a new plan", p.Expires.Format(time.RFC3339))
 	case age < -maxClockSkew:
 		return saved.Reject(TooOld, "it was made at %s, but this host's clock shows %s", p.Created.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	case saved.PolicyDigest != current.PolicyDigest:

@@ -177,7 +177,7 @@ func TestCheckPointInUnnamedReceiver(t *testing.T) {
 		return inv
 	}
 	l := logtest.Journal{From: 6, To: 9, Restart: 8, Media: 5}
-	saved, err := New(logtest.ObservedAt, "host1", []Task{taskFor(unnamed(l))})
+	saved, err := New(logtest.ObservedAt, MaxAge, "host1", []Task{taskFor(unnamed(l))})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -338,5 +338,19 @@ func TestCheckComparesEachLog(t *testing.T) {
 	task.Logs = append(task.Logs, Log{QueueManager: "GONE"})
 	if saved.Check(logtest.ObservedAt, task, stateFor(saved, plannedJournal.Inventory())) == nil {
 		t.Error("the plan is accepted")
+	}
+}
+
+func TestEarlyExpiry(t *testing.T) {
+	saved, err := New(logtest.ObservedAt, time.Hour, "host1", []Task{taskFor(plannedJournal.Inventory())})
+	if err != nil {
+		t.Fatal(err)
+	}
+	state := stateFor(saved, plannedJournal.Inventory())
+	if err := saved.Check(saved.Expires, saved.Tasks[0], state); err != nil {
+		t.Errorf("at the expiry: %v", err)
+	}
+	if err := saved.Check(saved.Expires.Add(time.Second), saved.Tasks[0], state); !strings.Contains(fmt.Sprint(err), "(too-old)") {
+		t.Errorf("after the expiry: %v, want too-old", err)
 	}
 }

@@ -46,8 +46,9 @@ var (
 // Plan is a plan that was saved to be reviewed, approved and applied once.
 type Plan struct {
 	Schema  string    `json:"schema"`
-	ID      string    `json:"id"`      // hexadecimal SHA-256 of the other fields
-	Created time.Time `json:"created"` // by the clock of Host
+	ID      string    `json:"id"`               // hexadecimal SHA-256 of the other fields
+	Created time.Time `json:"created"`          // by the clock of Host
+	Expires time.Time `json:"expires,omitzero"` // likewise; zero in a plan of an earlier version
 	Host    string    `json:"host"`
 	Tasks   []Task    `json:"tasks"`
 }
@@ -77,16 +78,14 @@ func (t Task) GoesOn() bool { return t.Afterwards.MediaImages || len(t.Marks) > 
 
 func (t Task) String() string { return t.Policy + "/" + t.Task + " on " + t.Target }
 
-// New returns a plan of the tasks.
-func New(created time.Time, host string, tasks []Task) (Plan, error) {
-	p := Plan{Schema: Schema, Created: created.UTC().Round(0), Host: host, Tasks: slices.Clone(tasks)}
+// New returns a plan of the tasks that can be applied for the time validFor, which is at most [MaxAge].
+func New(created time.Time, validFor time.Duration, host string, tasks []Task) (Plan, error) {
+	created = created.UTC().Round(0)
+	p := Plan{Schema: Schema, Created: created, Expires: created.Add(validFor), Host: host, Tasks: slices.Clone(tasks)}
 	var err error
 	p.ID, err = p.digest()
 	return p, err
 }
-
-// Expires returns the time until which the plan can be applied.
-func (p Plan) Expires() time.Time { return p.Created.Add(maxAge) }
 
 // digest returns the SHA-256 of the plan's text with an empty ID.
 func (p Plan) digest() (string, error) {

@@ -43,7 +43,7 @@ func planFor(tb interface {
 	Fatal(args ...any)
 }, l logtest.Journal) Plan {
 	tb.Helper()
-	saved, err := New(logtest.ObservedAt, "host1", []Task{taskFor(l.Inventory())})
+	saved, err := New(logtest.ObservedAt, MaxAge, "host1", []Task{taskFor(l.Inventory())})
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -150,7 +150,7 @@ func TestConcurrentWritesDoNotOverwrite(t *testing.T) {
 
 // Any text that parse accepts is written back unchanged, apart from white space.
 func FuzzParse(f *testing.F) {
-	saved, err := New(logtest.ObservedAt, "host1", []Task{taskFor(logtest.Journal{From: 1, To: 5, Restart: 4, Media: 3}.Inventory())})
+	saved, err := New(logtest.ObservedAt, MaxAge, "host1", []Task{taskFor(logtest.Journal{From: 1, To: 5, Restart: 4, Media: 3}.Inventory())})
 	if err != nil {
 		f.Fatal(err)
 	}

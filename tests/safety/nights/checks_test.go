@@ -5,14 +5,19 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
 )
 
 // report is the part of a JSON report that an approver relies on, under the names in the manual.
 type report struct {
-	DryRun  bool `json:"dry_run"`
-	Run     struct{ ID string }
+	DryRun bool `json:"dry_run"`
+	Run    struct {
+		ID          string
+		Started     time.Time
+		PlanExpires time.Time `json:"plan_expires"`
+	}
 	Totals  totals
 	Targets []task
 	Prunes  []struct{ Deleted int64 }
@@ -167,10 +172,11 @@ func (n *night) check() {
 }
 
 // checkFailures makes sure that the apply has tried its work. After some hours, the plugin may no longer
-// plan a command of a saved plan, and MQ may have removed an extent that it names. A window also keeps more
-// once the last run is more than a day old, so the guard may refuse a saved delete.
+// plan a command of a saved plan, and MQ may have removed an extent that it names.
 func (n *night) checkFailures() {
-	n.isRejected = n.hasWaited && n.hasWindow && n.apply.hasFinding("guard-refused")
+	if n.apply.hasFinding("guard-refused") {
+		n.fault("the guard has refused the plan")
+	}
 	for _, t := range n.apply.Targets {
 		isOutdated := strings.Contains(t.Error, "(command-outdated)") || strings.Contains(t.Error, "(segment-missing)") && !n.isDeletedByMQHK()
 		switch {
@@ -255,6 +261,10 @@ func (n *night) checkCommands(before, after sim.ManagerStatus) {
 func (n *night) checkUsefulness(target string, before, after points) {
 	haveMoved := after.media != before.media && after.media >= before.current && after.restart >= before.current
 	if !haveMoved || !n.isDeletedByMQHK() || n.maxPercent+n.keepNewest+n.margin > 0 {
+		return
+	}
+	// A marked segment needs a copy first. If there is no room to make one, mqhk rightly keeps it, and warns.
+	if n.apply.hasFinding("store-unusable") {
 		return
 	}
 	n.mustBeUseful = true

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -197,7 +198,11 @@ func (s *site) playNight() *night {
 	n.planned = s.status()
 	if n.isSaved && !s.isTight && s.rand.IntN(2) == 0 {
 		n.hasWaited = true
-		s.sim("advance", "5h")
+		wait := 5 * time.Hour
+		if run := n.plan.Run; !run.PlanExpires.IsZero() { // by the real clock, unlike the estate's time
+			wait = min(wait, run.PlanExpires.Sub(run.Started))
+		}
+		s.sim("advance", wait.String())
 		n.before = s.listFiles()
 	}
 

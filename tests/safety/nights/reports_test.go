@@ -169,7 +169,7 @@ func (s *site) checkDocument(view string, d document, run bookedRun) {
 			s.checkTargetRow(view, r, run)
 		}
 		result := r["result"]
-		if strings.HasSuffix(result, "deleted") && !strings.HasPrefix(strings.ToLower(result), "not") {
+		if strings.HasSuffix(result, "deleted") && !strings.HasSuffix(strings.ToLower(result), "not deleted") {
 			deleted = deleted.plus(s.parseAmount(r["count"]))
 		}
 		if strings.HasPrefix(result, "archived") || result == "migrated" {

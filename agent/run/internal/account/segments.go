@@ -1,6 +1,7 @@
 package account
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 
@@ -125,9 +126,14 @@ func (t Task) segments() ([]record.Segment, record.Totals) {
 		s = t.verified(s)
 		list[i] = s.record()
 		if t.IsApply {
-			list[i].Result = results.of(s)
-			list[i].CopyIsNeeded = list[i].Result.IsRemoval() && results.needed[s.id()]
-			countResult(&totals, s, list[i].Result, results.isArchived[s.id()])
+			fate := results.fateOf(s)
+			isArchived := results.isArchived[s.id()]
+			list[i].Result = fate
+			if isArchived {
+				list[i].Result = cmp.Or(resultsWithCopy[fate], fate)
+			}
+			list[i].CopyIsNeeded = fate.IsRemoval() && results.needed[s.id()]
+			countResult(&totals, s, fate, isArchived)
 		} else {
 			countVerdict(&totals, s)
 		}
@@ -243,28 +249,32 @@ func (t Task) remainingSegments() map[recovery.SegmentID]bool {
 	return remaining
 }
 
-func (r results) of(s segment) record.Result {
+// fateOf returns what became of a segment on the system, whether or not it was copied to a store.
+func (r results) fateOf(s segment) record.Result {
 	id := s.id()
 	isGone := r.remaining != nil && !r.remaining[id]
 	switch deletion := r.deletes[id]; {
-	case deletion == record.Deleted && r.isArchived[id]:
-		return record.ArchivedAndDeleted
 	case deletion != "":
 		return deletion
 	case s.state == recovery.Absent:
 		return record.Absent
-	case isGone && r.isArchived[id]:
-		return record.ArchivedAndRemoved
 	case isGone:
 		return record.RemovedByMQ
 	case r.isArchived[id] && r.migrates:
 		return record.Migrated
 	case s.verdict.Kind.Deletes():
 		return record.NotDeleted
-	case r.isArchived[id]:
-		return record.Archived
 	}
 	return record.Kept
+}
+
+// resultsWithCopy has the results of a segment that the apply has also copied to a store.
+var resultsWithCopy = map[record.Result]record.Result{
+	record.Kept:          record.Archived,
+	record.Deleted:       record.ArchivedAndDeleted,
+	record.RemovedByMQ:   record.ArchivedAndRemoved,
+	record.NotDeleted:    record.ArchivedNotDeleted,
+	record.ResultUnknown: record.ArchivedAndUnknown,
 }
 
 // countVerdict adds one segment to the totals of a dry run.
