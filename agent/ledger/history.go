@@ -179,7 +179,6 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, err)
 	}
-	rec.Upgrade()
 	return rec, nil
 }
 

@@ -131,6 +131,5 @@ func (l *Ledger) RunAt(ctx context.Context, seq int64) (record.Record, error) {
 	if err != nil {
 		return record.Record{}, fmt.Errorf("audit log row %d: %w: %w", seq, ErrNoRun, err)
 	}
-	rec.Upgrade()
 	return rec, nil
 }

@@ -98,6 +98,7 @@ func (s *testSource) apply(tb testing.TB, id string, names ...string) {
 		rec.Targets = append(rec.Targets, record.Target{
 			Name: name, Policy: "night", Task: "logs", Observed: rec.Run.Started,
 			ReadBack: &record.ReadBack{Segments: 2, Bytes: 200, BytesFreed: 700},
+			Totals:   record.Totals{BytesFreed: 700},
 			LogSpace: &disk.Space{Size: 1000, Free: 250},
 			Findings: []finding.Finding{{Code: finding.NotSaved, Severity: finding.Warning}},
 			Gauges: []sdk.Gauge{

@@ -245,8 +245,7 @@ func TestSummary(t *testing.T) {
 		for _, target := range []string{"QM1", "QM5"} {
 			d.record(record.Target{
 				Name: target, Findings: []finding.Finding{finding.New(finding.DiskFilling, "91%% used")},
-				// As 0.4.0 has recorded it: the totals are those of the last plan, which had nothing to delete.
-				Totals: record.Totals{Segments: 2, Keep: 2}, ReadBack: &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30},
+				Totals: record.Totals{Segments: 5, Delete: 3, Keep: 2, BytesFreed: 3 << 30}, ReadBack: &record.ReadBack{Deleted: 3, BytesFreed: 3 << 30},
 			})
 		}
 		in.expect(t, awhile)

@@ -68,7 +68,20 @@ func failedApply(t *testing.T) record.Record {
 		actions[i].Outcome = sdk.Skipped
 	}
 	actions[0].Outcome, actions[1].Outcome, actions[1].Evidence = sdk.Done, sdk.Unknown, "the connection was lost"
-	rec.Upgrade() // it derives the results from the actions
+
+	task := &rec.Targets[0]
+	for i, s := range task.Segments {
+		task.Segments[i].Result = record.Kept
+		if s.Verdict == "delete" {
+			task.Segments[i].Result = record.NotDeleted
+		}
+	}
+	task.Segments[0].Result = record.Deleted
+	task.Segments[1].Result = record.ResultUnknown
+	task.LogBefore = task.Totals.BytesKept + task.Totals.BytesFreed
+	freed := task.Segments[0].Bytes
+	task.Totals = record.Totals{Segments: 17, Delete: 1, Keep: 12, Defer: 4, NotDeleted: 4, BytesFreed: freed, BytesKept: task.LogBefore - freed}
+	rec.SumTotals()
 	return rec
 }
 

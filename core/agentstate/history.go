@@ -24,8 +24,6 @@ const (
 	PromisedPointKind = "promised-point" // one that is promised
 	ClockKind         = "clock"          // At is the agent's present time
 	ReleasedKind      = "released"       // At is [recovery.BackupHistory.ReleasedBefore]
-	// UnneededKind says that no recovery needed the segment. Only a transcript can have such a row.
-	UnneededKind = "unneeded"
 )
 
 // The kinds of [Observation] for a [recovery.KnownSegment].
@@ -112,10 +110,6 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 		h.Now = o.At
 	case BackupPointKind, PromisedPointKind:
 		h.Past = append(h.Past, point)
-	case UnneededKind: // the recovery points were after the segment, so to keep it is safe
-		h.Past = slices.DeleteFunc(h.Past, func(p recovery.BackupPoint) bool { return p.At.Equal(o.At) })
-		h.Past = append(h.Past, point)
-		slices.SortFunc(h.Past, func(a, b recovery.BackupPoint) int { return a.At.Compare(b.At) }) // they came by name
 	}
 }
 
@@ -183,7 +177,7 @@ func WithBackupPoints(history, points []byte) []byte {
 		return history
 	}
 	for row, problem := range DecodeHistory(history) {
-		if problem != nil || row.Kind == BackupPointKind || row.Kind == PromisedPointKind || row.Kind == UnneededKind {
+		if problem != nil || row.Kind == BackupPointKind || row.Kind == PromisedPointKind {
 			return history
 		}
 		rows = append(rows, row)

@@ -25,8 +25,8 @@ var upgradeArchives = []struct {
 	name    string
 	scripts []string
 }{
-	{"site-0.4.0", []string{"site", "window", "previous"}},
-	{"transcripts-0.4.0", []string{"transcripts"}},
+	{"site-0.5.0", []string{"site", "window", "previous"}},
+	{"transcripts-0.5.0", []string{"transcripts"}},
 }
 
 func TestUpgrade(t *testing.T) {

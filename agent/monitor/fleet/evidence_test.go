@@ -148,6 +148,7 @@ func TestRunsAndCountersOfTask(t *testing.T) {
 		s.plan(by("logs"))
 		result := onEast(by("logs", finding.New(finding.ChainLong, "long")), "immediate")
 		result.ReadBack = &record.ReadBack{BytesFreed: 100, Readiness: result.Recovery.Readiness}
+		result.Totals.BytesFreed = 100
 		result.Actions = []record.Action{{Kind: sdk.KindDeleteFile, Outcome: sdk.Done, Files: []record.File{{Bytes: 5, Modified: time.Now()}}}}
 		others := []record.Target{{Name: "decoy", Policy: "p", Task: "logs"}, {Name: "east", Policy: "q", Task: "logs"}, {Name: "east", Policy: "p", Task: "other"}}
 		for _, id := range []string{"z1", "z2"} {

@@ -46,7 +46,7 @@ func (jr *journalReader) isOtherReceiver(s slot, p recovery.BackupPoint) bool {
 	if !s.present && s.archived == nil { // the start of a gap is not that of its receiver
 		return false
 	}
-	if p.Position == "" { // as in a transcript's row of the kind "unneeded"
+	if p.Position == "" { // the receiver had no attach time
 		return !jr.WallTime(p.At).After(s.start.Time)
 	}
 	return !sameSecond(s.start, mq.TimestampOrZero(p.Position))

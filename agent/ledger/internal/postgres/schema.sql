@@ -100,14 +100,6 @@ CREATE TABLE open_intent (
 	UNIQUE (target, task, epoch, action)
 );
 
-CREATE TABLE unneeded_segment (
-	target  TEXT COLLATE "C" NOT NULL,
-	library TEXT COLLATE "C" NOT NULL,
-	segment TEXT COLLATE "C" NOT NULL,
-	opened  TEXT COLLATE "C" NOT NULL,
-	at      BIGINT NOT NULL,
-	PRIMARY KEY (target, library, segment)
-);
 CREATE TABLE recovery_point (
 	id       BIGINT GENERATED ALWAYS AS IDENTITY PRIMARY KEY,
 	target   TEXT COLLATE "C" NOT NULL,

@@ -29,8 +29,6 @@ const Version = 9
 //   - scheduled_run: the state of each scheduled run.
 //   - backup_point: from where the backups of each time need the log.
 //   - known_segment: the damaged receivers, and where the log of each hold began.
-//   - unneeded_segment: always empty. It stays in both schemas because 0.4.0 deletes from it, and
-//     may share the ledger.
 //   - point: past positions in the log at which a restart or a media recovery would
 //     start.
 //   - sample, sample_day: recent and daily values of gauges, for forecasts and charts.
@@ -144,14 +142,6 @@ CREATE TABLE open_intent (
 	UNIQUE (target, task, epoch, action)
 ) STRICT;
 
-CREATE TABLE unneeded_segment (
-	target  TEXT    NOT NULL,
-	library TEXT    NOT NULL,
-	segment TEXT    NOT NULL,
-	opened  TEXT    NOT NULL, -- distinguishes reused names
-	at      INTEGER NOT NULL, -- nanoseconds since 1970, the target's clock
-	PRIMARY KEY (target, library, segment)
-) STRICT, WITHOUT ROWID;
 CREATE TABLE recovery_point (
 	id       INTEGER PRIMARY KEY,
 	target   TEXT    NOT NULL,

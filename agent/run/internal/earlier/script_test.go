@@ -8,20 +8,18 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 )
 
-// recordOf040 is a shortened record of 0.4.0, which also hashed the plugins directory.
-const recordOf040 = `{
+const recordOfScript = `{
   "schema": "` + record.Schema + `",
   "run": {"id": "1", "mode": "plan", "started": "2026-01-05T06:00:00Z", "finished": "2026-01-05T06:00:01Z"},
   "targets": [{
     "name": "QM1", "policy": "own", "task": "clear", "plugin": "script", "observed": "2026-01-05T06:00:00Z",
-    "script": "check", "script_sha256": "aaaa", "directory_sha256": "dddd"
+    "script": "check", "script_sha256": "aaaa"
   }]
 }`
 
-// The upgrade from 0.4.0 causes no dry run, unless the script has changed too.
-func TestScriptIsKnownAfterUpgrade(t *testing.T) {
+func TestScriptIsKnownByItsHash(t *testing.T) {
 	var old record.Record
-	if err := json.Unmarshal([]byte(recordOf040), &old); err != nil {
+	if err := json.Unmarshal([]byte(recordOfScript), &old); err != nil {
 		t.Fatal(err)
 	}
 	l, err := ledger.Open(t.Context(), t.TempDir()+"/state", ledger.Options{})

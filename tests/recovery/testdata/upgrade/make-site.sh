@@ -3,7 +3,7 @@
 #
 #   bash make-site.sh /PATH/TO/PROGRAM /PATH/TO/ITS/CHECKOUT
 #
-# 0.4.0 is commit aa0e2d13.
+# 0.5.0 is commit 3b511e69.
 set -euo pipefail
 umask 077
 program=$1
