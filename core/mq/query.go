@@ -208,8 +208,8 @@ func (q Query) IsOptional() bool {
 	switch q.Language {
 	case Zeroed, Space:
 		return true
-	case CTL: // the role for disaster recovery, which a transcript may lack
-		return strings.HasPrefix(q.Text, "dspmq ") && strings.HasSuffix(q.Text, " -o all")
+	case CTL: // the user's groups and the role for disaster recovery, which a transcript may lack
+		return q.Text == "id" || strings.HasPrefix(q.Text, "dspmq ") && strings.HasSuffix(q.Text, " -o all")
 	case SQL:
 		service, _, _ := strings.Cut(q.Text, " ")
 		return service == "QSYS2.ASP_INFO" || service == "QSYS2.LIBRARY_INFO" || service == "QSYS2.OBJECT_STATISTICS"

@@ -1,7 +1,6 @@
 package multidriver
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -26,7 +25,7 @@ const adminGroup = "mqm"
 type checker struct {
 	multi.ExtentFacts
 	query func(mq.Language, string) ([]byte, error)
-	user  account
+	user  observe.Account
 	acls  aclChecker // nil unless the log is on this machine, which runs Windows
 }
 
@@ -49,7 +48,7 @@ func (Driver) Preflight(ctx context.Context, querier mq.Querier, target mq.Targe
 		return response.Body, err
 	}}
 	output, _ := c.query(mq.CTL, "id") // without it, the permissions are unknown
-	c.user = parseAccount(string(output))
+	c.user = observe.ParseAccount(string(output))
 	if mq.IsWindowsPath(c.Log.Directory) && !target.IsTranscript {
 		c.acls = localACLs
 	}
@@ -134,11 +133,11 @@ func (c checker) checkWrite(dir string, files ...observe.ListedFile) platform.Ch
 		result = system
 	}
 	isSticky := strings.ContainsAny(entry.Mode, "tT")
-	if result.Verdict != platform.Yes || !isSticky || c.user.uid == "0" || c.user.owns(entry.Owner) {
+	if result.Verdict != platform.Yes || !isSticky || c.user.UID == "0" || c.user.Owns(entry.Owner) {
 		return result
 	}
 	for _, f := range files {
-		if f.Owner != "" && !c.user.owns(f.Owner) {
+		if f.Owner != "" && !c.user.Owns(f.Owner) {
 			return platform.No.Result(fmt.Sprintf("the directory is sticky, and %s belongs to %s; run mqhk as the directory's owner", f.Name, f.Owner))
 		}
 	}
@@ -169,29 +168,29 @@ func (c checker) checkQuery(language mq.Language, text string) platform.CheckRes
 
 // denied returns a failure, with the command that makes the user an administrator.
 func (c checker) denied(detail string) platform.CheckResult {
-	if c.user.name == "" || c.user.inGroup(adminGroup) || c.isContainer() {
+	if c.user.Name == "" || c.user.InGroup(adminGroup) || c.isContainer() {
 		return platform.No.Result(detail)
 	}
-	return platform.No.Result(detail, shellLine("usermod", "-aG", adminGroup, c.user.name))
+	return platform.No.Result(detail, shellLine("usermod", "-aG", adminGroup, c.user.Name))
 }
 
-// isContainer reports whether the log belongs to an unprivileged user and group root, as
-// in the MQ container image, which has no group mqm.
+// isContainer reports whether the log belongs to an unprivileged user and to group root or
+// the group of a pod, as in the MQ container image, which has no group mqm.
 func (c checker) isContainer() bool {
 	user, group, _ := strings.Cut(c.Log.Owner, ":")
-	return observe.IsRootGroup(group) && !slices.Contains([]string{"root", "0", adminGroup}, user)
+	return (observe.IsRootGroup(group) || c.user.HasPodGroupOf(c.Log.Owner)) && !slices.Contains([]string{"root", "0", adminGroup}, user)
 }
 
 func (c checker) checkAdministrator() platform.CheckResult {
 	switch {
-	case c.user.inGroup(adminGroup), c.isContainer() && c.user.owns(c.Log.Owner):
+	case c.user.InGroup(adminGroup), c.isContainer() && c.user.Owns(c.Log.Owner):
 		return platform.Yes.Result("")
 	case c.acls != nil:
 		return c.acls.checkAdministrator()
-	case c.user.name == "" || c.isContainer():
+	case c.user.Name == "" || c.isContainer():
 		return platform.Unknown.Result("the user must be in group mqm or, in a container, own the log")
 	}
-	return c.denied(c.user.name + " is not a member of " + adminGroup)
+	return c.denied(c.user.Name + " is not a member of " + adminGroup)
 }
 
 // checkSetLog checks for the authority chg on the queue manager (IBM Documentation, "SET
@@ -200,13 +199,13 @@ func (c checker) checkSetLog(queueManager string) platform.CheckResult {
 	if result := c.checkAdministrator(); result.Verdict != platform.No || c.acls != nil {
 		return result
 	}
-	switch body, err := c.query(mq.CTL, "dspmqaut -m "+queueManager+" -t qmgr -p "+c.user.name); {
+	switch body, err := c.query(mq.CTL, "dspmqaut -m "+queueManager+" -t qmgr -p "+c.user.Name); {
 	case err != nil:
 		return platform.Unknown.Result(platform.FailureText(err))
 	case slices.ContainsFunc(strings.Fields(string(body)), func(a string) bool { return a == "chg" || a == "alladm" || a == "all" }):
 		return platform.Yes.Result("")
 	}
-	return c.denied(c.user.name + " lacks chg on the queue manager")
+	return c.denied(c.user.Name + " lacks chg on the queue manager")
 }
 
 func (c checker) checkRead(dir string, files []observe.ListedFile) platform.CheckResult {
@@ -228,11 +227,11 @@ func (c checker) checkOwner() platform.CheckResult {
 	_, group, hasGroup := strings.Cut(owner, ":")
 	inheritsGroup := strings.ContainsAny(c.Log.Mode, "sS") && strings.HasSuffix(c.Log.Owner, ":"+group)
 	switch {
-	case c.user.uid == "0", c.user.owns(owner) && (!hasGroup || inheritsGroup || c.user.inGroup(group)):
+	case c.user.UID == "0", c.user.Owns(owner) && (!hasGroup || inheritsGroup || c.user.InGroup(group)):
 		return platform.Yes.Result("")
-	case c.user.owns(owner):
-		return platform.No.Result("the extents belong to "+owner+", and the user is not in that group", shellLine("usermod", "-aG", group, c.user.name))
-	case owner == "" || c.user.name == "":
+	case c.user.Owns(owner):
+		return platform.No.Result("the extents belong to "+owner+", and the user is not in that group", shellLine("usermod", "-aG", group, c.user.Name))
+	case owner == "" || c.user.Name == "":
 		return platform.Unknown.Result("the user or the owner of the extents is unknown")
 	default:
 		return platform.No.Result("the extents belong to " + owner + "; run mqhk as that user")
@@ -243,16 +242,16 @@ func (c checker) checkOwner() platform.CheckResult {
 // mode, as ls prints them.
 func (c checker) checkMode(owner, mode, permissions string) platform.CheckResult {
 	const modeLength = len("drwxrwx---")
-	if c.user.uid == "0" {
+	if c.user.UID == "0" {
 		return platform.Yes.Result("")
 	}
-	if c.user.name == "" || owner == "" || len(mode) < modeLength || mode[0] == 'l' {
+	if c.user.Name == "" || owner == "" || len(mode) < modeLength || mode[0] == 'l' {
 		return platform.Unknown.Result("cannot be determined from the user, owner and mode")
 	}
 	granted := mode[7:10]
-	if _, group, _ := strings.Cut(owner, ":"); c.user.owns(owner) {
+	if _, group, _ := strings.Cut(owner, ":"); c.user.Owns(owner) {
 		granted = mode[1:4]
-	} else if c.user.inGroup(group) {
+	} else if c.user.InGroup(group) {
 		granted = mode[4:7]
 	}
 	switch {
@@ -261,42 +260,10 @@ func (c checker) checkMode(owner, mode, permissions string) platform.CheckResult
 	case len(mode) > modeLength:
 		return platform.Unknown.Result("it has an access control list")
 	}
-	return c.denied(fmt.Sprintf("%s lacks permission %s: mode %s, owner %s", c.user.name, permissions, mode, owner))
+	return c.denied(fmt.Sprintf("%s lacks permission %s: mode %s, owner %s", c.user.Name, permissions, mode, owner))
 }
 
 var impliedExecute = strings.NewReplacer("s", "x", "t", "x")
-
-// account is the user of the connection. It is zero if the user is unknown.
-type account struct {
-	uid, name string   // name is the UID if the user has none
-	groups    []string // both GIDs and names
-}
-
-// idPattern matches an ID and its optional name, such as "=1001(mqm)" or ",1001".
-var idPattern = lazyregexp.New(`(?:\b[ug]id=|groups=|, ?)([0-9]+)(?:\(([^()]*)\))?`)
-
-// parseAccount parses the output of id: "uid=N(name) gid=N(name) groups=N(name),...".
-func parseAccount(output string) (user account) {
-	for i, match := range idPattern.FindAllStringSubmatch(output, -1) {
-		id := match[1]
-		name := cmp.Or(match[2], id)
-		if i == 0 {
-			user.uid = id
-			user.name = name
-		} else {
-			user.groups = append(user.groups, id, name)
-		}
-	}
-	return user
-}
-
-func (a account) inGroup(group string) bool { return slices.Contains(a.groups, group) }
-
-// owns reports whether i is the user in USER:GROUP.
-func (a account) owns(owner string) bool {
-	user, _, _ := strings.Cut(owner, ":")
-	return user != "" && (user == a.name || user == a.uid)
-}
 
 // deniedPattern matches the messages of MQ and of the system about a missing authority.
 var deniedPattern = lazyregexp.New(`(?i)\bAMQ(7077|8135)|\b2035\b|permission denied|not permitted|access is denied`)

@@ -331,6 +331,9 @@ func (r *logReader) reportLogFailures() {
 		}
 		object := cmp.Or(observe.DamagedObject(record.Text), record.ID)
 		f := finding.New(code, "%s (%s; latest %s in %s, line %d)", record.Text, humanize.Count(notice.Count, "occurrence"), when, record.File, record.Line)
+		if code == finding.LogError && r.facts.Log.Type == Circular { // it has neither copies nor media images
+			f = f.WithRemedy("If the queue manager is running, do not stop it. " + circularLossRemedy)
+		}
 		r.Report(f.About(object).WithMeasurement(float64(notice.Count), finding.Count).WithSeverity(severity))
 	}
 }

@@ -232,6 +232,8 @@ func (r *logReader) checkCircular() {
 // maxLogFiles is the limit on LogPrimaryFiles plus LogSecondaryFiles.
 const maxLogFiles = 511
 
+const circularLossRemedy = "If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, and contact IBM support."
+
 // checkPrimaryFiles reports primary files of a circular log that are missing or empty.
 func (r *logReader) checkPrimaryFiles() {
 	log := r.facts.Log
@@ -267,8 +269,7 @@ func (r *logReader) checkPrimaryFiles() {
 	case len(missing) > 0:
 		r.Report(finding.New(finding.SegmentMissing, "the circular log has %d primary files; missing or empty in %s: %s",
 			log.Primary, log.Directory, joinNames(missing)).
-			WithRemedy("Do not stop the queue manager. If the file was moved, move it back. Otherwise save the definitions (dmpmqcfg) and messages, " +
-				"and contact IBM support."))
+			WithRemedy("Do not stop the queue manager. " + circularLossRemedy))
 	case expected < log.Primary && r.status.hasAny("LOGPRIM"):
 		r.Report(finding.New(finding.LogGap, "the circular log has %d primary files, but %s has only %d", log.Primary, log.Directory, expected).
 			WithRemedy("If LogPrimaryFiles was raised, MQ adds the files as it needs them. Otherwise find the missing files before you stop the queue manager."))

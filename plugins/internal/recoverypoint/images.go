@@ -52,6 +52,10 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 	skipForSpace := func(isWarning bool, reason, remedy string) {
 		plan.Findings = append(plan.Findings, p.imagesSkipped(isWarning, reason, remedy).About(finding.DiskSpace))
 	}
+	if p.Unsupported != "" { // the catalog's remedy would be to record them by hand
+		skip(false, p.Unsupported, noActionNeeded)
+		return false
+	}
 	if reason := p.obstacle(); reason != "" {
 		skip(false, reason, "")
 		return false
@@ -311,6 +315,9 @@ func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *s
 
 // obstacle returns why images are impossible, or "". Another finding reports the cause.
 func (p Planner) obstacle() string {
+	if p.Unsupported != "" {
+		return p.Unsupported
+	}
 	for _, f := range slices.Concat(p.inventory().Findings, p.Decision.Findings) {
 		// After a change to a stricter strategy, images make the archived segments unnecessary.
 		// Those that wait for a store may no longer fit when it is back.
@@ -321,10 +328,10 @@ func (p Planner) obstacle() string {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}
-	if _, _, known := Oldest(p.inventory(), recovery.Media); !known && p.Unsupported == "" {
+	if _, _, known := Oldest(p.inventory(), recovery.Media); !known {
 		return "the media recovery point is unknown"
 	}
-	return p.Unsupported
+	return ""
 }
 
 func (p Planner) isStoreUnreadable() bool {

@@ -1,6 +1,7 @@
 package extents
 
 import (
+	"context"
 	"fmt"
 	"sort"
 	"strings"
@@ -16,7 +17,7 @@ import (
 
 // logFindings returns findings about the health of the log. Each
 // check function below returns the text of a warning, or "" if there is no problem.
-func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding {
+func logFindings(ctx context.Context, querier mq.Querier, facts multi.ExtentFacts, request sdk.Request) []finding.Finding {
 	var found []finding.Finding
 	name := request.Target.Name
 	log := facts.Log
@@ -30,7 +31,7 @@ func logFindings(facts multi.ExtentFacts, request sdk.Request) []finding.Finding
 		found = append(found, finding.ForTarget(name, finding.CheckSkipped, "qm.ini suppresses %s in the error log", strings.Join(log.Suppressed, ", ")).
 			WithRemedy("Remove the messages from ExcludeMessage and SuppressMessage, and include I in Severities."))
 	}
-	if text := checkPermissions(log); text != "" {
+	if text := checkPermissions(ctx, querier, name, log); text != "" {
 		found = append(found, finding.ForTarget(name, finding.OthersMayDelete, "%s", text).About(log.Directory))
 	}
 	return found
@@ -80,11 +81,11 @@ func checkLogUsage(log multi.Log) string {
 // mqmGroup is the group that owns a queue manager's files.
 const mqmGroup = "mqm"
 
-// checkPermissions warns if anyone other than the owner and group mqm can delete files in
-// the log directory, and suggests a fix. Deleting requires only write permission on the
-// directory, unless the sticky bit is set. A group named after the owner is assumed to
+// checkPermissions warns if anyone other than the owner, group mqm and the queue manager's own pod
+// can delete files in the log directory, and suggests a fix. Deleting requires only write permission
+// on the directory, unless the sticky bit is set. A group named after the owner is assumed to
 // have no other members. Unknown permissions, as on Windows, give no warning.
-func checkPermissions(log multi.Log) string {
+func checkPermissions(ctx context.Context, querier mq.Querier, target string, log multi.Log) string {
 	// mode has the form that ls -l prints: index 5 is the group's write permission, 8 the
 	// write permission of others, and 9 the sticky bit.
 	mode := log.Mode
@@ -98,8 +99,16 @@ func checkPermissions(log multi.Log) string {
 		remedy = append(remedy, "chmod o-w")
 	}
 	if mode[5] == 'w' && hasGroup && group != mqmGroup && group != owner && !observe.IsRootGroup(group) {
-		users = append(users, "the group "+group)
-		remedy = append(remedy, "chgrp "+mqmGroup)
+		response, _ := querier.Query(ctx, mq.Query{Language: mq.CTL, QueueManager: target, Text: "id"}) // without it, the group counts as foreign
+		account := observe.ParseAccount(string(response.Body))
+		rightGroup := mqmGroup
+		if account.RunsMQImage(log.Owner) {
+			rightGroup = "root"
+		}
+		if !account.HasPodGroupOf(log.Owner) {
+			users = append(users, "the group "+group)
+			remedy = append(remedy, "chgrp "+rightGroup)
+		}
 	}
 	if len(users) == 0 {
 		return ""

@@ -1,10 +1,12 @@
 package extents
 
 import (
+	"context"
 	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -51,7 +53,7 @@ func TestLogFindings(t *testing.T) {
 		t.Run(test.name, func(t *testing.T) {
 			log := healthy
 			test.change(&log)
-			found := logFindings(multi.ExtentFacts{Log: log}, newRequest(t, nil))
+			found := logFindings(t.Context(), idOutput(""), multi.ExtentFacts{Log: log}, newRequest(t, nil))
 			if test.want == "" {
 				if len(found) > 0 {
 					t.Errorf("unexpected findings: %v", found)
@@ -63,6 +65,35 @@ func TestLogFindings(t *testing.T) {
 				t.Errorf("%v\nwant %s", found, test.want)
 			}
 		})
+	}
+}
+
+// idOutput answers every query with the output of id.
+type idOutput string
+
+func (o idOutput) Query(context.Context, mq.Query) (mq.Response, error) {
+	return mq.Response{Body: []byte(o)}, nil
+}
+
+func TestPodGroup(t *testing.T) {
+	const pod = "uid=1001(1001) gid=0(root) groups=0(root),2000,65534(nobody)"
+	for name, test := range map[string]struct{ owner, id, remedy string }{
+		"fsGroup":                    {"1001:2000", pod, ""},
+		"fsGroup with a name":        {"1001:nobody", pod, ""},
+		"files of an earlier UID":    {"1000770000:2000", pod, ""},
+		"runAsGroup":                 {"1001:2000", "uid=1001 gid=3000 groups=2000,3000", ""},
+		"image with the user mqm":    {"mqm:2000", "uid=888(mqm) gid=888(mqm) groups=888(mqm),2000", ""},
+		"group of another pod":       {"1001:3000", pod, "chgrp root"},
+		"staff on a host":            {"mqm:staff", "uid=999(mqm) gid=999(mqm) groups=999(mqm),1(staff)", "chgrp mqm"},
+		"root on a host":             {"app:staff", "uid=0(root) gid=0(root) groups=0(root),1(staff)", "chgrp mqm"},
+		"administrator on a host":    {"mqm:staff", "uid=7(ann) gid=1(staff) groups=0(system),1(staff)", "chgrp mqm"},
+		"group without a name there": {"mqm:2000", "uid=999(mqm) gid=999(mqm) groups=999(mqm)", "chgrp mqm"},
+	} {
+		log := multi.Log{Directory: "/log/active", Owner: test.owner, Mode: "drwxrws---"}
+		text := checkPermissions(t.Context(), idOutput(test.id), "QM1", log)
+		if _, remedy, _ := strings.Cut(text, "to fix: "); remedy != test.remedy {
+			t.Errorf("%s: got %q, want the remedy %q", name, text, test.remedy)
+		}
 	}
 }
 

@@ -62,8 +62,14 @@ func (p planner) stepPlanner(decision recovery.Decision) recoverypoint.Planner {
 	if slices.ContainsFunc(p.facts.Inventory.Findings, func(f finding.Finding) bool { return f.Code == finding.ObjectDamaged && f.Object != "" }) {
 		steps.ImagesFailWith = []finding.Code{finding.ObjectDamaged}
 	}
-	if log.Type != multi.Linear {
-		steps.Unsupported = fmt.Sprintf("the log is %s: the queue manager records images itself or needs none", log.Type)
+	switch log.Type {
+	case multi.Linear:
+	case multi.Circular:
+		steps.Unsupported = "a circular log has none"
+	case multi.Replicated:
+		steps.Unsupported = "the log is REPLICATED, so the queue manager records them itself"
+	default:
+		steps.Unsupported = "the type of the log is unknown"
 	}
 	return steps
 }

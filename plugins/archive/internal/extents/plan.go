@@ -31,7 +31,7 @@ func Plan(ctx context.Context, request sdk.Request, host sdk.Host) (sdk.Plan, er
 		return sdk.Plan{}, err
 	}
 	host.Log().Debug("log read", "extents", len(facts.Extents), "reuse", len(facts.Reuse), "open", len(facts.Inventory.Findings))
-	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(facts, request)...)
+	facts.Inventory.Findings = append(facts.Inventory.Findings, logFindings(ctx, host, facts, request)...)
 	if facts.Log.NotRunningReason == "" && !finding.Has(facts.Inventory.Findings, finding.ObjectDamaged) {
 		facts.Inventory.Findings = append(facts.Inventory.Findings, observe.CheckListedQueues(ctx, host, request.Target)...)
 	}
