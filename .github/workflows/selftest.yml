@@ -36,13 +36,19 @@ jobs:
         with:
           go-version: "1.26"
       - run: go install ./cmd/mqhk
+      # The anonymiser replaces the container's name wherever it occurs, so MQ's replies must not contain it.
       - name: Start IBM MQ
         env:
           TAG: ${{ inputs.tag }}
         run: |
-          docker run --detach --name mq --env LICENSE=accept --env MQ_QMGR_NAME=QM1 "icr.io/ibm-messaging/mq:$TAG"
-          timeout 300 sh -c 'until docker exec mq chkmqready; do sleep 2; done' || { docker logs mq; exit 1; }
-      - run: mqhk selftest --container mq --yes --output selftest.zip
+          docker run --detach --name testbox --env LICENSE=accept --env MQ_QMGR_NAME=QM1 "icr.io/ibm-messaging/mq:$TAG"
+          timeout 300 sh -c 'until docker exec testbox chkmqready; do sleep 2; done' || { docker logs testbox; exit 1; }
+      - run: mqhk selftest --container testbox --yes --output selftest.zip | tee selftest.txt
+        shell: bash # sets pipefail
+      # A skipped check does not change the exit status of the self-test.
+      - name: Fail unless the restart rule was tested
+        run: |
+          grep -E '^ok +crash/restart:' selftest.txt || { echo "::error::The check crash/restart did not pass. The previous step gives the reason."; exit 1; }
       - uses: actions/upload-artifact@v6
         if: ${{ always() && inputs.accept_licence }}
         with:

@@ -21,3 +21,21 @@ func TestAnonymiseKeepsDumpComments(t *testing.T) {
 		t.Errorf("want MQ's text and no name, got:\n%s", text)
 	}
 }
+
+func TestAnonymiseKeepsProductAndVersion(t *testing.T) {
+	// The last line gives the version in a form that counts as an address.
+	text := "IBM MQ in container box7\nVRMF(9.4.5.0) QMgr(QM1)\nCONNAME(10.1.2.3(1414)) Host(10.1.2.4)\nfrom 9.4.5.0\n"
+	if err := AnonymiseAll(nil, []*string{&text}, []byte("key"), "mq", "box7"); err != nil {
+		t.Fatal(err)
+	}
+	for _, kept := range []string{"IBM MQ in", "VRMF(9.4.5.0)"} {
+		if !strings.Contains(text, kept) {
+			t.Errorf("%s was not kept in\n%s", kept, text)
+		}
+	}
+	for _, name := range []string{"box7", "QM1", "10.1.2.3", "10.1.2.4", "from 9.4.5.0"} {
+		if strings.Contains(text, name) {
+			t.Errorf("%s is still in\n%s", name, text)
+		}
+	}
+}

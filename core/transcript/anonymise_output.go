@@ -93,7 +93,11 @@ func (s *anonymiser) rewriteStructuredValues(line string, rewriteBetween func(st
 // MQ keyword is treated as a name. attribute is empty if the value belongs to none.
 func (s *anonymiser) rewriteValue(attribute, value string) string {
 	attribute = strings.ToUpper(attribute)
-	// Known names come first, because a name with a slash would be mistaken for a path.
+	// A version looks like an IP address, and may have been collected as one from other text.
+	if versionAttributes[attribute] && ipv4.MatchString(value) {
+		return value
+	}
+	// Known names come next, because a name with a slash would be mistaken for a path.
 	if pseudonym, known := s.pseudonyms.pseudonym(value); known && !enumeratedAttributes[attribute] {
 		return pseudonym
 	}

@@ -83,7 +83,7 @@ func (h *selftestHost) command(args ...string) *exec.Cmd {
 	return cmd
 }
 
-func (h *selftestHost) expect(cmd *exec.Cmd, status int, patterns ...string) {
+func (h *selftestHost) expect(cmd *exec.Cmd, status int, patterns ...string) (output string) {
 	h.Helper()
 	var out strings.Builder
 	if cmd.Stderr = &out; cmd.Stdout == nil {
@@ -97,6 +97,21 @@ func (h *selftestHost) expect(cmd *exec.Cmd, status int, patterns ...string) {
 			h.Fatalf("no match for %s:\n%s", pattern, &out)
 		}
 	}
+	return out.String()
+}
+
+// passesWorkflow reports whether the step of selftest.yml that checks the restart rule accepts an output.
+func (h *selftestHost) passesWorkflow(output string) bool {
+	workflow, err := os.ReadFile("../../.github/workflows/selftest.yml")
+	h.check(err)
+	step := regexp.MustCompile(`restart rule was tested\s+run: \|\s+(.*)`).FindSubmatch(workflow)
+	if step == nil {
+		h.Fatal("selftest.yml has no step for the restart rule")
+	}
+	h.check(os.WriteFile(h.dir+"/selftest.txt", []byte(output), 0o600))
+	cmd := exec.Command("sh", "-ec", string(step[1]))
+	cmd.Dir = h.dir
+	return cmd.Run() == nil
 }
 
 func (h *selftestHost) expectUnchanged() {
@@ -132,7 +147,7 @@ func TestSelftestOnThisHost(t *testing.T) {
 		h.check(err)
 		fmt.Fprintf(&all, "%s\n%s", file.Name, content)
 	}
-	for _, want := range []string{"$ crtmqm -lln", "$ amqsput", "$ dltmqm", "SET LOG ARCHIVED(S0000000.LOG)\nend\n[stdout]", "$ rcdmqimg", "conservative/put", "AMQ6767", "archive.mqt"} {
+	for _, want := range []string{"$ crtmqm -lln", "$ amqsput", "$ dltmqm", "SET LOG ARCHIVED(S0000000.LOG)\nend\n[stdout]", "$ rcdmqimg", "conservative/put", "AMQ6767", "archive.mqt", "VRMF(9.4.0.0)"} {
 		if !strings.Contains(all.String(), want) {
 			t.Errorf("the bundle lacks %q", want)
 		}
@@ -185,8 +200,11 @@ func TestSelftestSkipsRestartRule(t *testing.T) {
 			h := newSelftestHost(t)
 			h.only(crashScenario)
 			h.replace(c.command, c.script)
-			h.expect(h.command("--yes"), 1, `^skipped crash/restart: .*`+c.reason, `^ok +crash/remove`, `, 4 failed, .*\nThe anonymised results`,
+			output := h.expect(h.command("--yes"), 1, `^skipped crash/restart: .*`+c.reason, `^ok +crash/remove`, `, 4 failed, .*\nThe anonymised results`,
 				`^The restart rule was not tested.*\n.*\n.*\n\z`)
+			if h.passesWorkflow(output) {
+				t.Errorf("the workflow accepts:\n%s", output)
+			}
 			h.expectUnchanged()
 		})
 	}
@@ -197,7 +215,10 @@ func TestSelftestCopiesNoOtherQueueManager(t *testing.T) {
 	h.only(crashScenario)
 	h.replace("strmqm", `cd $data/selftest-$qm/live/data/$qm && { test -p pipe || { mkfifo pipe; ln -s $data/qmgrs/PAYROLL link; }; }
 		test -L link && exec $OLDPWD/real/strmqm "$@"`)
-	h.expect(h.command("--yes"), 1, `^ok +crash/restart`, `^ok +crash/remove`)
+	output := h.expect(h.command("--yes"), 1, `^ok +crash/restart`, `^ok +crash/remove`)
+	if !h.passesWorkflow(output) {
+		t.Errorf("the workflow rejects:\n%s", output)
+	}
 	h.expectUnchanged()
 }
 
