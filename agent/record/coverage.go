@@ -72,12 +72,26 @@ func (t Target) Gaps() Gaps {
 
 // Hide reports whether an observation with the gaps g may have missed f. A gap that was already
 // there when f was found does not hide it. Otherwise no alarm would ever end at a site that
-// always lacks some data. But only a script's own answer ends its alarm.
+// always lacks some data. But only a script's own answer ends its alarm, and only a queue manager that
+// runs shows that its log works again: the message in its error log may simply have been removed.
 func (g Gaps) Hide(f finding.Finding, whenFound Gaps) bool {
 	if f.Code == finding.ScriptAlarm {
 		whenFound = slices.DeleteFunc(slices.Clone(whenFound), func(gap finding.Finding) bool { return gap.Code == finding.ScriptUnknown })
 	}
+	if isLogFailure(f) {
+		whenFound = slices.DeleteFunc(slices.Clone(whenFound), isManagerStopped)
+	}
 	return slices.ContainsFunc(g, func(gap finding.Finding) bool { return hides(gap, f) && !slices.Contains(whenFound, gap) })
+}
+
+// isLogFailure reports whether f says that MQ cannot write or read its log.
+func isLogFailure(f finding.Finding) bool {
+	return (f.Code == finding.LogFull || f.Code == finding.LogError) && f.Severity == finding.Critical
+}
+
+// isManagerStopped is false for a member of a group.
+func isManagerStopped(f finding.Finding) bool {
+	return f.Code == finding.QueueManagerNotRunning && f.Object == ""
 }
 
 func hides(gap, f finding.Finding) bool {
@@ -144,6 +158,9 @@ func (r Record) Kind(t Target) string {
 	}
 	if slices.ContainsFunc(t.Findings, finding.Finding.PreventsRecovery) || slices.Contains(t.DeclaredRecoverability(), sdk.NotRecoverable) {
 		kind += LossKind
+	}
+	if slices.ContainsFunc(t.Findings, isLogFailure) && slices.ContainsFunc(c.Gaps, isManagerStopped) { // see [Gaps.Hide]
+		kind += " log-failure"
 	}
 	if len(c.Gaps) > 0 {
 		kind += fmt.Sprintf("%s%.8x", PartialKind, sha256.Sum256(fmt.Append(nil, c.Gaps)))

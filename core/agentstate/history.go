@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"iter"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -33,6 +34,7 @@ const (
 	DamagedKind         = "damaged"           // Lineage is the time of the system's message
 	ReadFailureKind     = "read-failure"      // Lineage is the time of MQ's message, a comma, and what the failure awaits
 	ReadFailureOverKind = "read-failure-over" // likewise, for a failure that is explained
+	MessageKind         = "message"           // Lineage is the message's ID, its time, the last entry and the object, with commas
 )
 
 // FromKnownSegment returns the row of a known segment.
@@ -55,6 +57,10 @@ func FromKnownSegment(k recovery.KnownSegment) Observation {
 	if k.IsOver {
 		o.Kind = ReadFailureOverKind
 	}
+	if k.IsMessage() {
+		o.Kind = MessageKind
+		o.Lineage = fmt.Sprintf("%s,%s,%d,%s", k.MessageID, k.SentAt, k.LastEntry, k.Object)
+	}
 	return o
 }
 
@@ -70,6 +76,15 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 	case ReadFailureKind, ReadFailureOverKind:
 		k.FailedAt, k.Awaits, _ = strings.Cut(o.Lineage, ",")
 		k.IsOver = o.Kind == ReadFailureOverKind
+	case MessageKind:
+		fields := strings.SplitN(o.Lineage, ",", 4)
+		if len(fields) < 4 {
+			return recovery.KnownSegment{}, false
+		}
+		k.MessageID = fields[0]
+		k.SentAt = fields[1]
+		k.LastEntry, _ = strconv.ParseUint(fields[2], 10, 64) // 0 means unknown
+		k.Object = fields[3]
 	default:
 		return recovery.KnownSegment{}, false
 	}

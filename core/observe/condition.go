@@ -38,8 +38,9 @@ type Condition struct {
 
 	Disks disk.List // one for each role on the target's host; empty on z/OS
 	JournalLocation
-	// DamagedAt is the local time of the newest message that the journal is damaged or could not be
-	// written, if there is one. Only a run can tell what that means for a recovery.
+	// DamagedAt is the local time of the newest message that the journal is damaged, could not be
+	// written or got no new receiver, if there is one. Only a run can tell what that means for a
+	// recovery, and only a run remembers the message.
 	DamagedAt string
 }
 

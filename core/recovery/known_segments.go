@@ -11,7 +11,7 @@ import (
 )
 
 // KnownSegment is a fact that the ledger keeps, because the system may not show it again. There are
-// four kinds:
+// five kinds:
 //   - With DamagedAt, it is a damaged receiver. Position is its attach time, because names are reused.
 //   - With FailedAt, MQ has reported that it could not read the segment in a recovery. Position is the
 //     fingerprint that the segment had when a run first saw that message.
@@ -19,6 +19,8 @@ import (
 //     begins with Segment, and ends with the segment Position or, if that is empty, with the log.
 //   - With HoldID and Prefixes, it is a series of held archive logs on z/OS. Segment and Position are
 //     the numbers of the first and the last, such as 7 for A0000007.
+//   - With MessageID, it is a message on IBM i whose problem had not ended when a run last read it.
+//     Segment is the receiver that was attached then, and Position is its attach time.
 //
 // On z/OS, Library is the member. A log gets another name when it is offloaded, so in a range the
 // first RBA of a segment takes the place of its name.
@@ -40,7 +42,15 @@ type KnownSegment struct {
 	Awaits string `json:"awaits,omitzero"`
 	// IsOver means that the failure is explained. It is kept so that its message does not count again.
 	IsOver bool `json:"is_over,omitzero"`
+
+	MessageID string `json:"message_id,omitzero"`
+	SentAt    string `json:"sent_at,omitzero"`    // the local time of the message
+	Object    string `json:"object,omitzero"`     // the MQ object that it names, if any
+	LastEntry uint64 `json:"last_entry,omitzero"` // the sequence number that Segment had reached; 0 if unknown
 }
+
+// IsMessage reports whether k is a message on IBM i.
+func (k KnownSegment) IsMessage() bool { return k.MessageID != "" }
 
 // IsSeries reports whether k is a series of held archive logs.
 func (k KnownSegment) IsSeries() bool { return k.Prefixes != "" }
@@ -51,8 +61,11 @@ func (k KnownSegment) IsSeries() bool { return k.Prefixes != "" }
 // and restored as if it were intact.
 func (k KnownSegment) HasReadFailure() bool { return k.FailedAt != "" && !k.IsOver }
 
-// IsSame reports whether both are about the same damage, failure or range.
+// IsSame reports whether both are about the same damage, failure, range or message.
 func (k KnownSegment) IsSame(other KnownSegment) bool {
+	if k.IsMessage() || other.IsMessage() {
+		return k.MessageID == other.MessageID && k.SentAt == other.SentAt && k.Object == other.Object
+	}
 	isSameSegment := k.Library == other.Library && k.Segment == other.Segment
 	if k.FailedAt != "" || other.FailedAt != "" {
 		return isSameSegment && k.FailedAt == other.FailedAt

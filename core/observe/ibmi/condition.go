@@ -59,7 +59,8 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, jo
 	wasRead := jr.checkWaitingJournal(table, c.JournalLocation)
 	waiting := finding.Select(jr.Inventory.Findings, []finding.Subject{{Code: finding.LogFull, Object: c.Journal}})
 	c.Findings = append(c.Findings, waiting...)
-	// A stop cancels the inquiry, and repairs nothing.
+	// A stop cancels the inquiry, and repairs nothing. Nor does it help to remove the inquiry, but by then
+	// DamagedAt has caused a run, whose finding stays.
 	c.HasEnded = func(s finding.Subject) bool {
 		return s.Code == finding.LogFull && wasRead && isRunning && len(waiting) == 0
 	}

@@ -17,8 +17,8 @@ import (
 func (jr *journalReader) readDamage(messages []message, queue recovery.SegmentID) {
 	for _, m := range slices.Backward(messages) {
 		if jr.isJournalDamage(m) {
-			f := finding.New(finding.LogError, "%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))
-			jr.Report(f.About(m.id).WithSeverity(finding.Critical))
+			jr.Report(journalDamage(m.id, fmt.Sprintf("%s on %s, sent %s: %s", m.id, queue, m.sent, m.row.Text("MESSAGE_TEXT"))))
+			jr.remember(m, "")
 			break
 		}
 	}
@@ -35,10 +35,15 @@ func (jr *journalReader) readDamage(messages []message, queue recovery.SegmentID
 	}
 }
 
+func journalDamage(messageID, text string) finding.Finding {
+	return finding.New(finding.LogError, "%s", text).About(messageID).WithSeverity(finding.Critical)
+}
+
 // newestDamage returns the time of the last message on QSYSOPR that a journal or receiver in a
-// library is damaged or could not be written, or "".
+// library is damaged, or could not be written or attached, or "".
 func newestDamage(table *mq.Table, library string) string {
-	messages, _ := filterMessages(table, "QSYS", "QSYSOPR", writeFailedInquiry, journalDamageMessage, receiverDamageMessage, partialDamageMessage) // each run reports an error
+	messages, _ := filterMessages(table, "QSYS", "QSYSOPR", attachFailedMessage, writeFailedInquiry, writeFailedMessage,
+		journalDamageMessage, receiverDamageMessage, partialDamageMessage) // each run reports an error
 	for _, m := range slices.Backward(messages) {
 		if m.mentions(library, library) {
 			return m.sent.String()

@@ -50,10 +50,7 @@ type Journal struct {
 
 // Notices holds relevant messages other than recovery points.
 type Notices struct {
-	Damaged    []string     // AMQ7472 (object damaged) messages since the media recovery point
-	Clash      mq.Timestamp // time of the newest CPI70E3 (the next receiver's name is taken); zero if none
-	ClashText  string       // text of that message
-	ClashQueue string       // message queue on which it was found
+	Damaged []string // AMQ7472 (object damaged) messages since the media recovery point
 }
 
 // ReadJournal observes the journal of a queue manager.
@@ -81,6 +78,7 @@ func ReadJournal(ctx context.Context, querier mq.Querier, target mq.Target) (Jou
 			jr.state.PastPoints = jr.PastPoints
 			jr.buildInventory()
 			jr.readOperatorMessages()
+			jr.reportRemovedMessages()
 			jr.markDamagedReceivers()
 			jr.RememberFailedRecoveries(jr.recoveryMessages(), jr.isReplaced)
 			jr.keepForRemotes()
@@ -120,16 +118,18 @@ func (jr *journalReader) isStandby(status []byte) bool {
 // journalReader holds the working state of [ReadJournal].
 type journalReader struct {
 	observe.Observer
-	clock           wallClock // compares the system's local times
-	state           JournalState
-	points          []recoveryPoint
-	notes           []agentstate.Note
-	managerMessages []message                       // those of QMQMMSG that matter, oldest first
-	firstReading    recoveryPoint                   // AMQJRNINF before the listing
-	pointsSentAt    mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
-	chain           receiverChain                   // the receivers on the system, in attach order
-	listed          map[recovery.SegmentID]Receiver // the receivers in the system's listing
-	archive         *archiveIndex                   // the receivers that have a copy in a store
+	clock            wallClock // compares the system's local times
+	state            JournalState
+	points           []recoveryPoint
+	notes            []agentstate.Note
+	managerMessages  []message                       // those of QMQMMSG that matter, oldest first
+	operatorMessages []message                       // those of QSYSOPR and of the journal's queue that matter
+	openMessages     []recovery.KnownSegment         // see remember
+	firstReading     recoveryPoint                   // AMQJRNINF before the listing
+	pointsSentAt     mq.Timestamp                    // when the newest recovery point message was sent; zero if unknown
+	chain            receiverChain                   // the receivers on the system, in attach order
+	listed           map[recovery.SegmentID]Receiver // the receivers in the system's listing
+	archive          *archiveIndex                   // the receivers that have a copy in a store
 
 	statusAt      time.Time // of the response to DISPLAY QMSTATUS; zero if unknown
 	isStopped     bool      // DISPLAY QMSTATUS found the queue manager unavailable

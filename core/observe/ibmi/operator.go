@@ -17,12 +17,6 @@ import (
 // receiver, stopped journaling, and jobs that wait for the reply to an inquiry (a message
 // that asks the operator a question). The message IDs are explained in messages.go.
 func (jr *journalReader) readOperatorMessages() {
-	var attachedAt mq.Timestamp
-	for _, r := range jr.chain.receivers {
-		if r.State == recovery.Current {
-			attachedAt = r.Attach
-		}
-	}
 	// A SegmentID is used here only as a pair of library and object name.
 	queues := []recovery.SegmentID{{Library: "QSYS", Name: "QSYSOPR"}}
 	if queue := jr.state.Journal.MessageQueue; queue.Library != "" && queue.Name != "" && queue.Name != "QSYSOPR" {
@@ -45,27 +39,34 @@ func (jr *journalReader) readOperatorMessages() {
 			jr.AddFinding(finding.NotChecked, "not checked: journal failure messages on %s: %v", queue, err)
 		}
 		jr.readDamage(messages, queue)
-		jr.recordNameClash(messages, attachedAt, queue)
+		jr.reportNameClash(messages, queue)
+		jr.operatorMessages = append(jr.operatorMessages, messages...)
 		waiting = append(waiting, openInquiries(t, messages, queue)...)
-	}
-	if m := jr.state.Messages; !m.Clash.IsZero() {
-		jr.AddFinding(finding.DuplicateSegmentName, "CPI70E3 on %s at %s: %s", m.ClashQueue, m.Clash, m.ClashText)
 	}
 	jr.reportJournalingStopped(waiting)
 	jr.reportWaitingJobs(waiting)
 }
 
-// recordNameClash records a CPI70E3 message: no new receiver could be attached, usually
+// reportNameClash reports a CPI70E3 message: no new receiver could be attached, usually
 // because its name is taken. The attached receiver then grows without limit. A message
-// older than attachedAt, the attach time of that receiver, is obsolete.
-func (jr *journalReader) recordNameClash(messages []message, attachedAt mq.Timestamp, queue recovery.SegmentID) {
-	for _, m := range messages {
-		if m.id == attachFailedMessage && !attachedAt.IsZero() && m.sent.After(attachedAt.Time) && jr.mentionsJournal(m) {
-			jr.state.Messages.Clash = m.sent
-			jr.state.Messages.ClashText = m.row.Text("MESSAGE_TEXT")
-			jr.state.Messages.ClashQueue = queue.String()
+// from before that receiver was attached is obsolete.
+func (jr *journalReader) reportNameClash(messages []message, queue recovery.SegmentID) {
+	attached, ok := jr.attachedReceiver()
+	if !ok || finding.Has(jr.Inventory.Findings, finding.DuplicateSegmentName) {
+		return
+	}
+	for _, m := range slices.Backward(messages) {
+		if m.id == attachFailedMessage && m.sent.After(attached.Attach.Time) && jr.mentionsJournal(m) {
+			jr.Report(jr.nameClash(fmt.Sprintf("CPI70E3 on %s at %s: %s", queue, m.sent, m.row.Text("MESSAGE_TEXT"))))
+			jr.remember(m, "")
+			return
 		}
 	}
+}
+
+// nameClash returns the finding for a CPI70E3.
+func (jr *journalReader) nameClash(text string) finding.Finding {
+	return finding.New(finding.DuplicateSegmentName, "%s", text)
 }
 
 // mentionsJournal reports whether a message may be about this journal. The text is
@@ -150,9 +151,15 @@ func (jr *journalReader) reportJournalingStopped(waiting []inquiry) {
 	if count == 0 {
 		return
 	}
-	jr.Report(finding.New(finding.LogFull, "no entry could be written to %s/%s%s: %s%s",
-		jr.state.Journal.Library, jr.state.Journal.Name, newest.reasonText(), newest.describe(), moreSuffix(count)).
-		About(jr.state.Journal.Name).WithSeverity(finding.Critical))
+	jr.Report(jr.journalingStopped(newest.reasonText() + ": " + newest.describe() + moreSuffix(count)))
+	jr.remember(newest.message, "")
+}
+
+// journalingStopped returns the finding for a failed journal write. details follow the journal's name.
+func (jr *journalReader) journalingStopped(details string) finding.Finding {
+	journal := jr.state.Journal
+	f := finding.New(finding.LogFull, "no entry could be written to %s/%s%s", journal.Library, journal.Name, details)
+	return f.About(journal.Name).WithSeverity(finding.Critical)
 }
 
 // lastWritten returns the latest time at which the journal is known to have accepted

@@ -35,7 +35,13 @@ func TestNameClash(t *testing.T) {
 	}
 	for _, test := range tests {
 		state := test.system.read(t)
-		got := strings.TrimSpace(state.Messages.ClashQueue + " " + state.Messages.Clash.String())
+		got := ""
+		for _, f := range state.Inventory.Findings {
+			if _, text, ok := strings.Cut(f.Message, "CPI70E3 on "); ok {
+				source, _, _ := strings.Cut(text, ": ")
+				got = strings.Replace(source, " at ", " ", 1)
+			}
+		}
 		wantFindings := ""
 		if test.want != "" {
 			wantFindings = "duplicate-segment-name"
