@@ -324,6 +324,12 @@ func (distributed) clearMessages(s *truthSite) {
 
 func (d distributed) repair(s *truthSite) {
 	if d.platform() == "ibmi" {
+		if s.hasFault("duplicate-segment-name") { // as its remedy says; the first CHGJRN names the receiver
+			const change = "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN)"
+			if _, taken, ok := strings.Cut(s.do("cl", s.name, change).stderr, "CPF7010: Object "); ok {
+				s.do("cl", s.name, "DLTJRNRCV JRNRCV(QMQM1/"+strings.Fields(taken)[0]+")", change)
+			}
+		}
 		if s.hasFault("sequence") {
 			s.do("cl", s.name, "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN) SEQOPT(*RESET)")
 		}
