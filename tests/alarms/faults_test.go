@@ -78,7 +78,7 @@ var platforms = map[mq.Platform]platform{
 			{name: "remote journal", want: "warning remote-journal-behind", remedy: "Bring the remote journal",
 				inject: `sim cl QM1 "ADDMQMJRN MQMNAME(QM1) RMTJRNRDB(OTHER)"; sim fault QM1 remote inactive 500`, repair: `sim fault QM1 remote active`},
 			{name: "receiver name taken", want: "critical duplicate-segment-name", remedy: "CHGJRN",
-				inject: `sim fault QM1 duplicate-segment-name; sim advance 24h`, repair: `sim cl QM1 "DLTJRNRCV JRNRCV($object) DLTOPT(*IGNINQMSG)";` + imagesIBMi},
+				inject: `sim fault QM1 duplicate-segment-name; sim advance 24h`, repair: "follow"},
 			{name: "last sequence number", want: "critical log-full", remedy: "reset the sequence numbers",
 				inject: `sim fault QM1 sequence 9999999999`,
 				repair: `sim cl QM1 "CHGJRN JRN(QMQM1/AMQAJRN) JRNRCV(*GEN) SEQOPT(*RESET)";` + retryIBMi},

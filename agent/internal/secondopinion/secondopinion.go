@@ -58,12 +58,21 @@ type Log interface {
 // can read the copy back, and then ask again.
 var ErrNoCopy = errors.New("this run has neither written a copy of it nor read one back")
 
+// NameError is a refusal because the segment's name is First, or comes after First.
+type NameError struct {
+	First  string
+	reason error
+}
+
+func (e *NameError) Error() string { return e.reason.Error() }
+func (e *NameError) Unwrap() error { return e.reason }
+
 // Check returns the reason why a segment must not be deleted, or nil if it has no objection.
 func Check(log Log, d Delete) error {
 	for _, hold := range d.Holds {
 		hasExpired := !hold.Until.IsZero() && !d.Now.Before(hold.Until)
 		if !hasExpired && (hold.Segment == "" || log.isFrom(d.Segment, hold.Segment)) {
-			return fmt.Errorf("hold %d keeps it", hold.ID)
+			return &NameError{hold.Segment, fmt.Errorf("hold %d keeps it", hold.ID)}
 		}
 	}
 	return log.checkPoints(d)
@@ -192,7 +201,9 @@ func (log receivers) checkPoints(d Delete) error {
 	case oldest == "**********": // that receiver has left the system, so any other may be needed
 		return requireCovered(d, "AMQJRNINF says that the oldest receiver that MQ needs has left the system")
 	case log.isFrom(d.Segment, oldest):
-		return requireCovered(d, fmt.Sprintf("AMQJRNINF says that MQ needs the receivers from %s on", oldest))
+		if err := requireCovered(d, fmt.Sprintf("AMQJRNINF says that MQ needs the receivers from %s on", oldest)); err != nil {
+			return &NameError{oldest, err}
+		}
 	}
 	return nil
 }

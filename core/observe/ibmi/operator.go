@@ -64,9 +64,24 @@ func (jr *journalReader) reportNameClash(messages []message, queue recovery.Segm
 	}
 }
 
-// nameClash returns the finding for a CPI70E3.
+// nameClash returns the finding for a CPI70E3. A generated receiver is the best repair, because it
+// continues the names, and has the authorities and the threshold of the attached one.
 func (jr *journalReader) nameClash(text string) finding.Finding {
-	return finding.New(finding.DuplicateSegmentName, "%s", text)
+	f := finding.New(finding.DuplicateSegmentName, "%s", text)
+	attached, _ := jr.attachedReceiver()
+	next := attached.ID
+	next.Name = nextReceiverName(next.Name)
+	if next.Name == "" {
+		return f
+	}
+	const byHand = "attach a receiver with a higher number; see docs/platforms/ibmi.md#attach-a-receiver-by-hand."
+	if taken, isListed := jr.listed[next]; isListed && taken.State != recovery.Empty {
+		return f.WithRemedy("Do not delete %s, which has the next name, because it is part of the journal. Instead, "+byHand, next)
+	}
+	journal := jr.state.Journal
+	return f.WithRemedy("If `DSPJRNRCVA JRNRCV(%[1]s)` shows that this receiver was never attached, run `DLTJRNRCV JRNRCV(%[1]s)` "+
+		"and then `CHGJRN JRN(%[2]s/%[3]s) JRNRCV(*GEN)`. If it does not exist, run only the CHGJRN. "+
+		"If it has been attached, keep it, and "+byHand, next, journal.Library, journal.Name)
 }
 
 // mentionsJournal reports whether a message may be about this journal. The text is

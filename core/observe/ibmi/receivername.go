@@ -32,6 +32,15 @@ func parseReceiverName(name string) (receiverName, bool) {
 	return receiverName{letter: name[3], restoreDigit: number / numberRange, number: number % numberRange}, true
 }
 
+// nextReceiverName returns the name that the system generates after name, or "" if that is uncertain.
+func nextReceiverName(name string) string {
+	n, ok := parseReceiverName(name)
+	if !ok || n.number+1 == numberRange {
+		return ""
+	}
+	return fmt.Sprintf("AMQ%c%d%05d", n.letter, n.restoreDigit, n.number+1)
+}
+
 // isNeighbour reports whether other can be the name of the receiver directly after name
 // (direction 1) or directly before it (direction -1). The restore digit may have been
 // incremented in between, so AMQA000007 can be followed by AMQA000008 or AMQA100008.

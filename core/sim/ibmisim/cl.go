@@ -44,12 +44,13 @@ type form struct {
 const namePattern = `[A-Z$#@][A-Z0-9$#@_.]{0,9}`
 
 var (
-	aName    = &form{lazyregexp.New(`^` + namePattern + `$`), "a name"}
-	anObject = &form{lazyregexp.New(`^((` + namePattern + `|\*LIBL|\*CURLIB)/)?` + namePattern + `$`), "a name, also LIBRARY/NAME"}
-	aGeneric = &form{lazyregexp.New(`^(` + namePattern + `/)?` + namePattern + `\*?$`), "a name, also LIBRARY/NAME and with * at its end"}
-	aNumber  = &form{lazyregexp.New(`^[0-9]{1,9}$`), "a number"}
-	aKey     = &form{lazyregexp.New(`^[0-9A-Fa-f]{1,8}$`), "a message key, X'0000002A' or a number"}
-	aText    = &form{lazyregexp.New(`^[^&]`), "text"}
+	aName     = &form{lazyregexp.New(`^` + namePattern + `$`), "a name"}
+	anObject  = &form{lazyregexp.New(`^((` + namePattern + `|\*LIBL|\*CURLIB)/)?` + namePattern + `$`), "a name, also LIBRARY/NAME"}
+	aGeneric  = &form{lazyregexp.New(`^(` + namePattern + `/)?` + namePattern + `\*?$`), "a name, also LIBRARY/NAME and with * at its end"}
+	aReceiver = &form{lazyregexp.New(`^` + namePattern + `/AMQ[A-Z][0-9]{6}$`), "a name such as LIBRARY/AMQA000014"}
+	aNumber   = &form{lazyregexp.New(`^[0-9]{1,9}$`), "a number"}
+	aKey      = &form{lazyregexp.New(`^[0-9A-Fa-f]{1,8}$`), "a message key, X'0000002A' or a number"}
+	aText     = &form{lazyregexp.New(`^[^&]`), "text"}
 )
 
 func required(keyword string, f *form, specials ...string) parameter {

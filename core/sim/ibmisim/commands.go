@@ -59,9 +59,11 @@ func defineCommands() map[string]command {
 		}, "RMTJRNTIMO"},
 
 		"CHGJRN": {changeJournal, params{
-			journal, choice("JRNRCV", "*SAME", "*GEN", "*ASSOC"), choice("SEQOPT", "*CONT", "*RESET"),
+			journal, optional("JRNRCV", aReceiver, "*SAME", "*GEN", "*ASSOC"), choice("SEQOPT", "*CONT", "*RESET"),
 			choice("MNGRCV", "*SAME", "*SYSTEM", "*USER"), choice("DLTRCV", "*SAME", "*NO", "*YES"),
 		}, "TEXT"},
+		"CRTJRNRCV":  {createReceiver, params{required("JRNRCV", aReceiver)}, "THRESHOLD TEXT AUT"},
+		"DSPJRNRCVA": {showReceiver, params{required("JRNRCV", anObject), output}, ""},
 		"WRKJRNA":    {showJournal, params{journal, output, choice("DETAIL", "*CURATR", "*RCVDIR")}, ""},
 		"DLTJRNRCV":  {deleteReceivers, params{required("JRNRCV", aGeneric), listOf(choice("DLTOPT", "*NONE", "*IGNINQMSG", "*IGNTGTRCV", "*IGNEXITPGM"))}, ""},
 		"ADDEXITPGM": {addExit, params{exitPoint, exitFormat, required("PGMNBR", aNumber, "*LOW", "*HIGH"), required("PGM", nil, VetoProgram, maintenanceProgram)}, "TEXT THDSAFE MLTTHDACN"},

@@ -74,6 +74,8 @@ type journal struct {
 	// ChangeRefused means that the system has reported that it will not replace the
 	// attached receiver, which then grows until a user does.
 	ChangeRefused bool
+
+	chosenName string // of the next receiver, while a CHGJRN that names it runs
 }
 
 // Remote is a replica of the journal on another system.
@@ -248,6 +250,9 @@ func (m *Manager) NextSegment(segment uint64) (name string, size int64, err erro
 // nextName returns the name that the system generates for the next receiver. As in MQ 9,
 // the last five digits count, so AMQA099999 is followed by AMQA000000.
 func (m *Manager) nextName() string {
+	if m.chosenName != "" {
+		return m.chosenName
+	}
 	name := m.Attached().Name
 	n, _ := strconv.Atoi(name[len(name)-5:]) // checked when the queue manager was created
 	return fmt.Sprintf("%s%05d", name[:len(name)-5], (n+1)%100_000)
@@ -255,8 +260,10 @@ func (m *Manager) nextName() string {
 
 // TakeNextName injects a fault: it creates an empty receiver with the name that the system
 // would generate next.
-func (m *Manager) TakeNextName() (*Receiver, error) {
-	r := &Receiver{Name: m.nextName(), Status: Empty}
+func (m *Manager) TakeNextName() (*Receiver, error) { return m.addEmpty(m.nextName()) }
+
+func (m *Manager) addEmpty(name string) (*Receiver, error) {
+	r := &Receiver{Name: name, Status: Empty}
 	if _, err := m.Receiver(r.Name); err == nil {
 		return r, escape("CPF7010", r.Name, m.Library, "JRNRCV")
 	}
@@ -300,6 +307,23 @@ func (m *Manager) change(reset bool) error {
 		err = errors.Join(err, m.notify("CPI70E7", Journal, next))
 	}
 	return err
+}
+
+// changeTo is like change, for an empty receiver that a user has created.
+func (m *Manager) changeTo(o object, reset bool) error {
+	r, err := m.Receiver(o.name)
+	if err != nil || o.library != m.Library {
+		return escape("CPF9801", o.name, o.library, o.kind)
+	}
+	if r.Status != Empty {
+		return escape("CPF70E3", Journal, m.Library, o.String()+" has been attached before")
+	}
+	if err := m.RemoveReceiver(r); err != nil { // the log creates its own file
+		return err
+	}
+	m.chosenName = r.Name
+	defer func() { m.chosenName = "" }()
+	return m.change(reset)
 }
 
 // attach records that the log has left the segment with the given header.
@@ -500,7 +524,7 @@ func changeJournal(c *call) error {
 	userManaged := c.has("MNGRCV", "*USER") || c.has("MNGRCV", "*SAME") && m.UserManaged
 	deletes := c.has("DLTRCV", "*YES") || c.has("DLTRCV", "*SAME") && m.DeleteReceivers
 	switch {
-	case c.has("SEQOPT", "*RESET") && !c.has("JRNRCV", "*GEN"):
+	case c.has("SEQOPT", "*RESET") && c.has("JRNRCV", "*SAME"):
 		return escape("CPF7018", Journal, m.Library, "it needs a new receiver")
 	case userManaged && deletes:
 		return escape("CPF70E3", Journal, m.Library, "DLTRCV(*YES) needs MNGRCV(*SYSTEM)")
@@ -508,8 +532,14 @@ func changeJournal(c *call) error {
 		return escape("CPF70E3", Journal, m.Library, "the directory has receivers beside the attached one")
 	}
 	var changes []string
-	if c.has("JRNRCV", "*GEN") {
-		if err := m.change(c.has("SEQOPT", "*RESET")); err != nil {
+	if !c.has("JRNRCV", "*SAME") {
+		reset := c.has("SEQOPT", "*RESET")
+		if c.has("JRNRCV", "*GEN") {
+			err = m.change(reset)
+		} else {
+			err = m.changeTo(c.object("JRNRCV", "JRNRCV"), reset)
+		}
+		if err != nil {
 			return err
 		}
 		changes = append(changes, "receiver "+m.Library+"/"+m.Attached().Name+" is attached")
@@ -542,6 +572,42 @@ func associateReceivers(c *call) error {
 		}
 	}
 	c.tell("SIM0016", humanize.Count(joined, "receiver"), m.journalObject())
+	return nil
+}
+
+// createReceiver implements CRTJRNRCV, for the library of a queue manager.
+func createReceiver(c *call) error {
+	o := c.object("JRNRCV", "JRNRCV")
+	m := c.managerIn(o.library)
+	if m == nil {
+		return escape("CPF9810", o.library)
+	}
+	if err := c.authorize(c.job.User, libraryObject(o.library), autChange); err != nil {
+		return err
+	}
+	if _, err := m.addEmpty(o.name); err != nil {
+		return err
+	}
+	c.changed = true
+	c.tell("SIM0019", o)
+	return nil
+}
+
+// showReceiver implements DSPJRNRCVA.
+func showReceiver(c *call) error {
+	o := c.object("JRNRCV", "JRNRCV")
+	if err := c.access(c.job.User, o, autOperate|autRead); err != nil {
+		return err
+	}
+	r, err := c.managerIn(o.library).Receiver(o.name)
+	if err != nil {
+		return err
+	}
+	c.printTitle("Display Journal Receiver Attributes")
+	c.printField("Receiver", r.Name)
+	c.printField("Library", o.library)
+	c.printField("Status", r.Status)
+	c.printField("Attach date", cmp.Or(c.format(r.Attach, "01/02/06"), "00/00/00"))
 	return nil
 }
 

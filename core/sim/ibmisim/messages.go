@@ -114,6 +114,7 @@ var texts = map[string]string{
 	"SIM0015": "Journal &1 is unchanged.",
 	"SIM0016": "&1 associated with journal &2.",
 	"SIM0018": "&1 is not simulated. Use one of: &2.",
+	"SIM0019": "Journal receiver &1 created.",
 	"SQL0204": "&1 in &2 type *FILE not found.",
 	"SQL0206": "Column or global variable &1 not found.",
 }

@@ -80,7 +80,26 @@ func (s *segments) refusalError(ctx context.Context, checker *guard.Checker, id 
 	}
 	f := finding.ForTarget(s.name(), finding.GuardRefused, "%s was not deleted, because mqhk's two checks disagree. The retention rule says: %s. "+
 		"The second opinion refuses: %v", id, checker.Explain(id), objection)
-	f = f.About(finding.SecondOpinion).WithRemedy("Do not delete it by hand or with a printed script. This is a bug in mqhk. "+
+	f = f.About(finding.SecondOpinion)
+	if first, ok := laterReceiver(checker.Snapshot().Inventories, id, objection); ok {
+		f = f.WithRemedy("The second opinion orders receivers by name, but the journal lists %s before %s. A receiver was probably attached by hand. "+
+			"Check the order with WRKJRNA, and delete the unneeded receivers as in docs/platforms/ibmi.md#receiver-names-out-of-order.", id.Name, first)
+		return &guard.StopError{Finding: f}
+	}
+	f = f.WithRemedy("Do not delete it by hand or with a printed script. This is a bug in mqhk. "+
 		"Please report it, with the output of `mqhk version` and of `mqhk target record --anonymise --target %s`.", s.name())
 	return &guard.StopError{Finding: f}
+}
+
+// laterReceiver returns the receiver from which on the second opinion keeps the log, if only the names
+// put the refused receiver after it, and the journal has the opposite order.
+func laterReceiver(inventories []recovery.Inventory, refused recovery.SegmentID, objection error) (string, bool) {
+	byName, ok := errors.AsType[*secondopinion.NameError](objection)
+	if !ok || len(inventories) != 1 || inventories[0].SegmentKind != recovery.Receivers {
+		return "", false
+	}
+	chain := inventories[0].Segments
+	place := slices.IndexFunc(chain, func(s recovery.Segment) bool { return s.ID == refused })
+	first := slices.IndexFunc(chain, func(s recovery.Segment) bool { return s.ID.Name == byName.First })
+	return byName.First, place >= 0 && place < first
 }

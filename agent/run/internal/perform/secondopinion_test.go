@@ -238,6 +238,9 @@ func (s *site) check(err error, n, planned int) {
 	if !ok || stop.Object != finding.SecondOpinion || stop.Severity != finding.Critical {
 		s.t.Fatalf("got %v, want a critical refusal by the second opinion", err)
 	}
+	if !strings.Contains(stop.Remedy, "bug in mqhk") { // the names are in order, so no delete by hand is safe
+		s.t.Errorf("the remedy is %q, want a bug report", stop.Remedy)
+	}
 	for _, want := range []string{s.segments[n].Name, "a wrong reason", "The second opinion refuses"} {
 		if !strings.Contains(stop.Message, want) {
 			s.t.Errorf("%q does not contain %q", stop.Message, want)
