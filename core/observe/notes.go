@@ -101,7 +101,7 @@ func remedyAfterRevert(n agentstate.Note) string {
 	}
 	quoted, _ := shell.Line(args...) // the ledger accepts only printable notes
 	return fmt.Sprintf("If the note's backup was taken between the backup that you restored and the restore, it cannot be rolled forward: "+
-		"discard it, and end the note. Any other backup needs a new note first: `mqhk note data-backup {target} %s`. "+
+		"discard it, and end the note. A restore that was only a test does not count. Any other backup needs a new note first: `mqhk note data-backup {target} %s`. "+
 		"Then end the old note: `mqhk note end {target} %s`.", quoted, id)
 }
 
