@@ -282,7 +282,7 @@ func (g *zosGroup) obstacles() (major, minor []string) {
 			return a.need == zosUnneeded && a.isListed && !a.isDeleted
 		})
 		// mqhk deletes only what the BSDS lists.
-		if time.Duration(settings.retention+1)*zosDay > time.Duration(settings.maxArchives)*m.switchInterval {
+		if time.Duration(settings.retention+1)*zosDay > g.shortestListing(m) {
 			minor = []string{"ARCRETN"}
 		}
 	}
@@ -290,4 +290,20 @@ func (g *zosGroup) obstacles() (major, minor []string) {
 		return nil, append(major, minor...)
 	}
 	return major, minor
+}
+
+// shortestListing returns the least time for which mqhk may expect the BSDS to list an archive log.
+// Logs differ in length, so a full BSDS can span less than MAXARCH times the mean, and the warning
+// about that is true. With an ARCRETN of a year or more, mqhk also forecasts from the logs of 90 days.
+// A quiet member has only a few of them, so the forecast can be half of the mean.
+func (g *zosGroup) shortestListing(m *zosMember) time.Duration {
+	entries := g.archiving.maxArchives
+	listing := time.Duration(entries) * m.switchInterval
+	if g.archiving.retention >= 365 {
+		listing /= 2
+	}
+	if end := m.archived(); end >= entries {
+		listing = min(listing, m.logs[end-1].to.Sub(m.logs[end-entries].to))
+	}
+	return listing
 }
