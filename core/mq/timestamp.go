@@ -8,7 +8,9 @@ import (
 
 // Timestamp is a local time as a system wrote it, without zone or offset. It is stored as
 // if it were UTC. Timestamps of one system compare in wall-clock order, which is not
-// always the order of events.
+// always the order of events: a time in the hour that repeats when daylight saving time ends
+// has two readings. Keep the log that either reading needs, and discard evidence or raise an
+// alarm only if both call for it.
 type Timestamp struct{ time.Time }
 
 // timestampLayouts holds the local time formats of IBM i and Db2, keyed by length.
@@ -118,6 +120,34 @@ func (t Timestamp) Bounds(zone *time.Location) (earliest, latest time.Time) {
 		}
 	}
 	return earliest, latest
+}
+
+// PastBounds is like [Timestamp.Bounds] for the time of a past event, in the zone of now. It drops
+// a second reading that is still to come. Both results are zero if t or now is.
+func (t Timestamp) PastBounds(now time.Time) (earliest, latest time.Time) {
+	const collectionTime = 5 * time.Minute // the event may have happened while the data was collected
+	if t.IsZero() || now.IsZero() {
+		return time.Time{}, time.Time{}
+	}
+	earliest, latest = t.Bounds(now.Location())
+	if latest.Sub(now) > collectionTime {
+		latest = earliest
+	}
+	return earliest.In(now.Location()), latest.In(now.Location())
+}
+
+// IsAfter reports whether t is after other by every reading of the two in zone, which may be nil.
+func (t Timestamp) IsAfter(other Timestamp, zone *time.Location) bool {
+	earliest, _ := t.Bounds(zone)
+	_, otherLatest := other.Bounds(zone)
+	return !t.IsZero() && (other.IsZero() || earliest.After(otherLatest))
+}
+
+// MayBeAfter reports whether t is after other by some reading of the two in zone, which may be nil.
+func (t Timestamp) MayBeAfter(other Timestamp, zone *time.Location) bool {
+	_, latest := t.Bounds(zone)
+	otherEarliest, _ := other.Bounds(zone)
+	return !t.IsZero() && (other.IsZero() || latest.After(otherEarliest))
 }
 
 func minTime(a, b time.Time) time.Time {

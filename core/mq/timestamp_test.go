@@ -119,3 +119,33 @@ func TestLocalTimestamp(t *testing.T) {
 		t.Errorf("zero time: got %q", s)
 	}
 }
+
+func TestOrderInRepeatedHour(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	at := func(clock string) Timestamp { return TimestampOrZero("2026-10-25 " + clock + ":00") }
+	for _, test := range []struct {
+		a, b                string
+		isAfter, mayBeAfter bool
+	}{
+		{"02:40", "02:10", false, true},
+		{"02:10", "02:40", false, true},
+		{"03:00", "02:59", true, true},
+		{"02:00", "01:59", true, true},
+		{"01:59", "02:00", false, false},
+	} {
+		a, b := at(test.a), at(test.b)
+		if a.IsAfter(b, berlin) != test.isAfter || a.MayBeAfter(b, berlin) != test.mayBeAfter {
+			t.Errorf("%+v: got %t and %t", test, a.IsAfter(b, berlin), a.MayBeAfter(b, berlin))
+		}
+	}
+	now := time.Date(2026, time.October, 25, 1, 20, 0, 0, time.UTC).In(berlin) // 02:20 for the second time
+	for clock, want := range map[string][2]float64{"02:10": {70, 10}, "02:40": {40, 40}} {
+		earliest, latest := at(clock).PastBounds(now)
+		if now.Sub(earliest).Minutes() != want[0] || now.Sub(latest).Minutes() != want[1] {
+			t.Errorf("%s: got %s to %s", clock, earliest, latest)
+		}
+	}
+}

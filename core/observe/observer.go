@@ -103,10 +103,10 @@ func (o *Observer) SetObserved(response mq.Response) {
 	o.Now = mq.LocalTimestamp(o.Observed)
 }
 
-// WallTime returns the date and time that the target's clock showed at the instant at. It
-// uses the target's zone or, if that is unknown, the UTC offset of Observed.
-func (o *Observer) WallTime(at time.Time) mq.Timestamp {
-	return mq.LocalTimestamp(at.In(o.Observed.Location()))
+// Bounds returns the earliest and the latest instant at which the target's clock showed a local
+// time. It uses the target's zone or, if that is unknown, the UTC offset of Observed.
+func (o *Observer) Bounds(local mq.Timestamp) (earliest, latest time.Time) {
+	return local.Bounds(o.Observed.Location())
 }
 
 // Try sends an optional query and returns the response body. A failure is appended to

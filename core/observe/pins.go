@@ -28,11 +28,13 @@ type Pin struct {
 	// UnitID is the connection with the time of the unit's first log record. It changes when the
 	// connection begins its next unit.
 	UnitID     string
-	Age        time.Duration // very long if it is unknown
+	Age        time.Duration // the least that it can be; very long if it is unknown
 	IsPrepared bool          // only its transaction manager can end it
-	// IsShort is set for a unit of work that is known to be younger than longRunningAge. A busy
+	// IsShort is set for a unit of work that is younger than longRunningAge by its Age. A busy
 	// queue manager always has some, and they may span several segments.
 	IsShort bool
+	// MayBeOlder is set if the unit began in the repeated hour, and may be an hour older than its Age.
+	MayBeOlder bool
 }
 
 // OpenUnit is a unit of work that has written to the log, and is not prepared.
@@ -84,7 +86,7 @@ func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) ([]Pin
 		if segment := segmentIn(target, Attribute(o, "UOWLOG")); segment != "" {
 			started := Attribute(o, "UOWLOGDA") + " " + Attribute(o, "UOWLOGTI")
 			description := fmt.Sprintf("unit of work of connection %s (%s, started %s)", Attribute(o, "CONN"), Attribute(o, "APPLTAG"), started)
-			age := unitAge(started, zone, now)
+			age, mayBeOlder := unitAge(started, now.In(zone))
 			pins = append(pins, Pin{
 				Kind:        recovery.Restart,
 				Segment:     segment,
@@ -93,24 +95,25 @@ func ReadUnits(ctx context.Context, querier mq.Querier, target mq.Target) ([]Pin
 				Age:         age,
 				IsPrepared:  Attribute(o, "UOWSTATE") == "PREPARED",
 				IsShort:     age < longRunningAge,
+				MayBeOlder:  mayBeOlder,
 			})
 		}
 	}
 	return pins, nil
 }
 
-// unitAge returns the age of a unit of work that started at a local time. It may have started just
-// after now. A time that is further ahead is in UTC, or else proves nothing.
-func unitAge(started string, zone *time.Location, now time.Time) time.Duration {
+// unitAge returns the least age of a unit of work that started at a local time in the zone of now.
+// It may have started just after now. A time that is further ahead is in UTC, or else proves nothing.
+func unitAge(started string, now time.Time) (age time.Duration, mayBeOlder bool) {
 	local := mq.TimestampOrZero(started)
-	if local.IsZero() {
-		return math.MaxInt64
+	earliest, latest := local.PastBounds(now)
+	if latest.IsZero() {
+		return math.MaxInt64, false
 	}
-	earliest, _ := local.Bounds(zone)
 	if earliest.Sub(now) >= longRunningAge {
-		earliest, _ = local.Bounds(time.UTC)
+		return now.Sub(local.Time).Abs(), false
 	}
-	return now.Sub(earliest).Abs()
+	return now.Sub(latest).Abs(), earliest.Before(latest)
 }
 
 // segmentIn returns the segment that the value of an attribute names, or "".

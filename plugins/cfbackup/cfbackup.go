@@ -100,11 +100,25 @@ func newPlanner(group *zos.Group, request sdk.Request) *planner {
 	return pl
 }
 
-// age returns the age of one of MQ's local timestamps. It returns false if the current
-// time is unknown or the timestamp is in the future.
+// age returns the least age of one of MQ's local timestamps, which decides about alarms. It returns
+// false if the current time is unknown or the timestamp is in the future.
 func (pl *planner) age(s mq.Timestamp) (time.Duration, bool) {
+	earliest, latest := pl.group.Bounds(s)
+	if age, ok := pl.since(latest); ok {
+		return age, true
+	}
+	return pl.since(earliest)
+}
+
+// greatestAge is like age, but takes the earlier reading of a time in the repeated hour. It decides
+// whether a backup is due.
+func (pl *planner) greatestAge(s mq.Timestamp) (time.Duration, bool) {
+	earliest, _ := pl.group.Bounds(s)
+	return pl.since(earliest)
+}
+
+func (pl *planner) since(t time.Time) (time.Duration, bool) {
 	const maxClockSkew = 2 * time.Minute
-	t := pl.group.Time(s)
 	if t.IsZero() {
 		return 0, false
 	}

@@ -114,7 +114,7 @@ func (b baseline) checkBackup(g *zos.Group, action sdk.Action) sdk.Result {
 	// A running backup may already show its member and start, beside the end of the previous one.
 	isPartial := s.IsInBackup() && current.End == b.backup.End
 	if current.Taken() && !sameBackup(current, b.backup) && !isPartial {
-		return b.checkChangedBackup(current, action.QueueManager)
+		return b.checkChangedBackup(current, action.QueueManager, g.Zone())
 	}
 	evidence := "the last backup is unchanged: " + describeBackup(current)
 	if result, ok := b.checkFailure(g, s, action.QueueManager); ok {
@@ -146,10 +146,10 @@ func sameBackup(a, b zos.Backup) bool {
 // baseline's, is the newer of the two. It compares RBAs if the same member took both, and
 // end times otherwise. An older backup can reappear if the Db2 table in which MQ records
 // backups was restored.
-func (b baseline) checkChangedBackup(current zos.Backup, member string) sdk.Result {
+func (b baseline) checkChangedBackup(current zos.Backup, member string, zone *time.Location) sdk.Result {
 	// Different members: compare the end times. If the baseline has a backup but either
 	// time is missing, the order is unknown.
-	mayBeOlder := current.EndedAt.Before(b.backup.EndedAt.Time) || b.backup.QueueManager != "" && (current.EndedAt.IsZero() || b.backup.EndedAt.IsZero())
+	mayBeOlder := b.backup.EndedAt.IsAfter(current.EndedAt, zone) || b.backup.QueueManager != "" && (current.EndedAt.IsZero() || b.backup.EndedAt.IsZero())
 	if b.backup.QueueManager == current.QueueManager {
 		// Same member: the current backup must not start before the baseline's backup
 		// ended.

@@ -178,7 +178,7 @@ func (pl *planner) checkBackupTable(r *readiness, s zos.Structure) {
 		return row.QueueManager == s.Backup.QueueManager && (row.Start == s.Backup.Start || !row.Start.Known()) && row.End == s.Backup.End
 	}
 	newest := slices.MaxFunc(rows, func(a, b zos.BackupRow) int { return a.At.Compare(b.At.Time) })
-	if i := slices.IndexFunc(rows, isLastBackup); i < 0 || rows[i].At.Before(newest.At.Time) {
+	if i := slices.IndexFunc(rows, isLastBackup); i < 0 || newest.At.IsAfter(rows[i].At, pl.group.Zone()) {
 		r.add(unknown, "%s shows a different backup than the group: %s on %s", zos.BackupTable, newest.End, newest.QueueManager)
 	}
 }
@@ -270,7 +270,7 @@ func eventsSinceLastSuccess(g *zos.Group, s zos.Structure, ids ...string) []zos.
 		case !strings.HasPrefix(e.ID, "CSQE"): // a quick test, since most messages are about the logs
 		case e.Structure == s.Name && e.Is("CSQE121", "CSQE131"):
 			successes = append(successes, i)
-		case (e.Structure == s.Name || e.Structure == "") && e.Is(ids...) && (e.At.IsZero() || e.At.After(s.Backup.EndedAt.Time)):
+		case (e.Structure == s.Name || e.Structure == "") && e.Is(ids...) && (e.At.IsZero() || e.At.MayBeAfter(s.Backup.EndedAt, g.Zone())):
 			candidates = append(candidates, i)
 		}
 	}
@@ -306,13 +306,15 @@ func (pl *planner) whyStuckInUse(s zos.Structure) string {
 	// Ignore refusals that have no time or no structure name, or that precede a restart.
 	refusals := slices.DeleteFunc(eventsSinceLastSuccess(g, s, "CSQE101"), func(e zos.Event) bool {
 		return e.At.IsZero() || e.Structure == "" ||
-			slices.ContainsFunc(g.Members, func(m zos.Member) bool { return m.Log.StartedAt.After(e.At.Time) })
+			slices.ContainsFunc(g.Members, func(m zos.Member) bool { return m.Log.StartedAt.MayBeAfter(e.At, g.Zone()) })
 	})
 	if len(refusals) < 2 {
 		return ""
 	}
 	first, last := refusals[0].At, refusals[len(refusals)-1].At
-	if last.Sub(first.Time) < pl.stuckAfter() {
+	_, from := first.Bounds(g.Zone())
+	to, _ := last.Bounds(g.Zone())
+	if to.Sub(from) < pl.stuckAfter() {
 		return ""
 	}
 	return fmt.Sprintf("BACKUP or RECOVER was refused %d times from %s to %s because the structure is in use (CSQE101I)", len(refusals), first, last)

@@ -112,7 +112,7 @@ func (pl *planner) repeatedSize(plan structurePlan) int64 {
 // of the backup queue manager, to which no application puts messages.
 func (pl *planner) logDuringBackup(s zos.Structure) (bytes int64) {
 	const usualDuration = time.Minute // MQ reports only the end of a backup
-	end := pl.group.Time(s.Backup.EndedAt)
+	end, _ := pl.group.Bounds(s.Backup.EndedAt)
 	start := end.Add(-usualDuration - pl.config.Duration("exclint"))
 	isDuring := func(t time.Time) bool { return t.After(start) && !t.After(end) }
 	for _, name := range pl.requiredMembers(s) {

@@ -114,7 +114,7 @@ func (pl *planner) isFresh(s zos.Structure) bool {
 	if _, isOwn := pl.candidate(s.Backup.QueueManager); isOwn {
 		limit = min(limit, 2*time.Minute)
 	}
-	age, known := pl.age(s.Backup.EndedAt)
+	age, known := pl.greatestAge(s.Backup.EndedAt)
 	return known && age < limit && pl.readiness[s.Name].answer != no
 }
 
@@ -126,7 +126,7 @@ func (pl *planner) lateAfter() time.Duration {
 }
 
 func (pl *planner) urgency(plan structurePlan) time.Duration {
-	switch age, known := pl.age(plan.Backup.EndedAt); {
+	switch age, known := pl.greatestAge(plan.Backup.EndedAt); {
 	case plan.decision != backUp:
 		return -1
 	case !plan.Backup.Taken():
@@ -305,7 +305,7 @@ func unfinishedBackup(g *zos.Group, structure string) (zos.Event, bool) {
 // for the backup window.
 func (pl *planner) checkDue(s zos.Structure) (decision, string) {
 	const nearlyEmpty = 10 // percent
-	age, known := pl.age(s.Backup.EndedAt)
+	age, known := pl.greatestAge(s.Backup.EndedAt)
 	reason := fmt.Sprintf("its backup is %s old", formatDuration(age))
 	window, err := parseWindow(pl.config.String("backup_window"))
 	isFilled := func(d *zos.DataSet) bool { return d.Usage.UsedPercent.Value > nearlyEmpty }

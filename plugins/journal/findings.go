@@ -164,10 +164,11 @@ func checkLag(state ibmi.JournalState, required recovery.RequiredRange, behind i
 	return text, !isExpected && maxBehind > 0 && int64(behind) > maxBehind
 }
 
-// isDetachedWithin reports whether a receiver is known to have been detached less than d ago.
+// isDetachedWithin reports whether a receiver has a detach time that may be less than d ago.
 func isDetachedWithin(state ibmi.JournalState, r ibmi.Receiver, d time.Duration) bool {
 	observed := state.Inventory.Observed
-	return !observed.IsZero() && !r.Detach.IsZero() && mq.LocalTimestamp(observed).Sub(r.Detach.Time) < d
+	_, detached := r.Detach.PastBounds(observed)
+	return !detached.IsZero() && observed.Sub(detached) < d
 }
 
 // saveInterval is how long a receiver may wait for a nightly save without a warning.
@@ -200,14 +201,14 @@ func pointName(kind recovery.RangeKind) string {
 	}
 }
 
-// entryAge returns the age of a recovery point's journal entry by the target's clock.
+// entryAge returns the least age of a recovery point's journal entry by the target's clock.
 func entryAge(state ibmi.JournalState, required recovery.RequiredRange) (time.Duration, bool) {
-	written := entryTime(state, required)
 	observed := state.Inventory.Observed
-	if written.IsZero() || observed.IsZero() {
+	_, written := entryTime(state, required).PastBounds(observed)
+	if written.IsZero() {
 		return 0, false
 	}
-	return mq.LocalTimestamp(observed).Sub(written.Time), true
+	return observed.Sub(written), true
 }
 
 // entryTime returns the local time of a recovery point's journal entry, or zero if it is unknown.

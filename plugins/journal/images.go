@@ -94,11 +94,9 @@ func receiversSinceMoved(state ibmi.JournalState, mediaPoint recovery.RequiredRa
 	if !known || !hasMoved {
 		return len(state.Inventory.Segments)
 	}
-	// Attach times have no time zone, so compare them with the system's local time.
-	movedAt := mq.LocalTimestamp(firstSeen.In(state.Inventory.Observed.Location()))
 	count := 0
 	for _, s := range state.Inventory.Segments { // including those that are only in a store
-		if attached, err := mq.ParseTimestamp(s.Opened); err == nil && attached.After(movedAt.Time) {
+		if _, attached := mq.TimestampOrZero(s.Opened).Bounds(state.Inventory.Observed.Location()); attached.After(firstSeen) {
 			count++
 		}
 	}

@@ -84,7 +84,7 @@ func newDataSets(g *zos.Group, config schema.Value) []*dataSet {
 		default:
 			continue
 		}
-		if e.At.IsZero() || !e.At.Before(newest.At.Time) {
+		if e.At.IsZero() || !newest.At.IsAfter(e.At, g.Zone()) {
 			*newest = e
 		}
 	}
@@ -94,7 +94,8 @@ func newDataSets(g *zos.Group, config schema.Value) []*dataSet {
 
 // isRecent reports whether a message may be of the last day.
 func isRecent(g *zos.Group, e zos.Event) bool {
-	return e.At.IsZero() || g.Now.IsZero() || g.Now.Sub(e.At.Time) <= day
+	_, latest := g.Bounds(e.At)
+	return latest.IsZero() || g.Observed.Sub(latest) <= day
 }
 
 // shareBufferStorage decides how much storage each data set may take for more buffers. The buffers

@@ -68,7 +68,7 @@ func (d *dataSet) checkExpansions() {
 	switch e := d.failure; {
 	case d.expandStatus == "FAILED" || d.expandStatus == "MAXIMUM":
 		d.add(d.newFinding(finding.ExpansionFailed, "EXPANDST(%s)", d.expandStatus).WithRemedy("%s", d.growthRemedy()))
-	case e.ID != "" && (e.At.IsZero() || !d.expansion.At.After(e.At.Time)):
+	case e.ID != "" && (e.At.IsZero() || !d.expansion.At.IsAfter(e.At, d.group.Zone())):
 		f := d.newFinding(finding.ExpansionFailed, "an expansion failed %s (%s)", e.When(), e.ID).WithRemedy("%s", d.growthRemedy())
 		// The failure set DSEXPAND(NO) on the data set, so YES is an operator's repair.
 		if d.expandStatus == "NORMAL" && d.DSExpand == zos.Yes {

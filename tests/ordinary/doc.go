@@ -7,6 +7,8 @@
 // needs: it knows where each recovery begins because it placed that point. So the package
 // must not import mqhk's observers, its retention rule or its simulator.
 //
+// Half of the sites run shortly after daylight saving time has begun or ended; see drawTime.
+//
 //	go test ./tests/ordinary                                  # a fixed sample
 //	go test ./tests/ordinary -v -sites 1-1000                 # that many for each platform
 //	go test ./tests/ordinary -v -sites 1-1000 -binary ./old   # the rates of another version

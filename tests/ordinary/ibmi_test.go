@@ -13,8 +13,8 @@ import (
 
 func TestIBMi(t *testing.T) { checkSites(t, 40, generateIBMi) }
 
-func generateIBMi(r *rand.Rand) (healthy, faulty site) {
-	s := drawIBMiSite(r)
+func generateIBMi(r *rand.Rand, now time.Time) (healthy, faulty site) {
+	s := drawIBMiSite(r, now)
 	healthy = s.site()
 	fault := oneOf(r, ibmiFaults...)
 	fault.inject(r, s)
@@ -89,12 +89,8 @@ var ibmiLanguages = []ibmiLanguage{
 
 // drawIBMiSite draws a healthy site. The sources are topics of the documentation of IBM MQ and
 // IBM i. A range without a source is one that IBM leaves to the site.
-func drawIBMiSite(r *rand.Rand) *ibmiSite {
-	zone, err := time.LoadLocation(oneOf(r, "UTC", "Europe/Berlin", "America/Chicago", "Asia/Tokyo"))
-	if err != nil {
-		panic(err)
-	}
-	s := &ibmiSite{now: time.Date(2026, 1, 1+r.IntN(365), 2, 0, 20, 0, time.UTC).In(zone), language: oneOf(r, ibmiLanguages...)}
+func drawIBMiSite(r *rand.Rand, now time.Time) *ibmiSite {
+	s := &ibmiSite{now: now, language: oneOf(r, ibmiLanguages...)}
 	s.drawJournal(r)
 	s.drawWork(r)
 
@@ -245,7 +241,15 @@ func (s *ibmiSite) site() site {
 		}
 	}
 	for i := 0; i < firstNeeded && (!s.waitsForSave || s.isSavedCompletely(i)); i++ {
-		result.unneeded = append(result.unneeded, s.name(i))
+		// If the save and the detach are both in the repeated hour, their times do not show that
+		// the save is complete. The receiver may then wait for the next save, and so do newer ones.
+		firstSave, _ := readings(s.lastSave.Truncate(time.Second))
+		_, lastDetach := readings(s.receivers[i+1].attach)
+		if s.waitsForSave && !firstSave.After(lastDetach) || result.optional != nil {
+			result.optional = append(result.optional, s.name(i))
+		} else {
+			result.unneeded = append(result.unneeded, s.name(i))
+		}
 	}
 
 	// The manual promises images when they free two receivers, or one after a week.

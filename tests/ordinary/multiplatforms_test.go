@@ -13,8 +13,8 @@ import (
 )
 
 func TestMultiplatforms(t *testing.T) {
-	checkSites(t, 40, func(r *rand.Rand) (healthy, faulty site) {
-		m := drawMultiManager(r)
+	checkSites(t, 40, func(r *rand.Rand, now time.Time) (healthy, faulty site) {
+		m := drawMultiManager(r, now)
 		return m.site(), m.withFault(r)
 	})
 }
@@ -69,10 +69,9 @@ type multiQueue struct {
 	isTemporary                         bool
 }
 
-func drawMultiManager(r *rand.Rand) multiManager {
-	zone, _ := time.LoadLocation(oneOf(r, "UTC", "Europe/Berlin", "America/Chicago", "Asia/Kolkata", "Australia/Sydney"))
+func drawMultiManager(r *rand.Rand, now time.Time) multiManager {
 	m := multiManager{
-		now:       time.Date(2026, 1, 1+r.IntN(365), 2, 0, 0, 0, time.UTC).In(zone),
+		now:       now,
 		hasZone:   chance(r, 70),
 		isWindows: chance(r, 15),
 		level:     oneOf(r, 910, 920, 930, 940, 940),
@@ -286,10 +285,25 @@ func (m *multiManager) site() site {
 	switch {
 	case m.logType != "LINEAR" || m.leavesImagesToMQ || m.media < 2 && !m.mayBeDue(0):
 		s.notDue = []string{"rcdmqimg"}
+	case m.hasZone && slices.ContainsFunc(m.units, m.mayBeOlder):
+		// Images wait for the next run if they could roll back a unit that may have lasted an hour.
 	case m.behindAt(m.imageAge) >= 2 || isStale:
 		s.due = []string{"rcdmqimg"}
 	}
 	return s
+}
+
+// mayBeOlder reports whether an event of this age was in the second pass of the repeated hour.
+func (m *multiManager) mayBeOlder(age time.Duration) bool {
+	first, _ := readings(m.now.Add(-age))
+	return m.now.Sub(first) > age
+}
+
+// isLongAgo reports whether an event of this age is over ten minutes from now by both readings of
+// its local time. Otherwise that time is no reason for an alarm.
+func (m *multiManager) isLongAgo(age time.Duration) bool {
+	_, last := readings(m.now.Add(-age))
+	return min(age, m.now.Sub(last).Abs()) > 10*time.Minute
 }
 
 // withFault returns the site with one of the faults that it can have.
@@ -326,7 +340,7 @@ func (m multiManager) withFault(r *rand.Rand) site {
 		{"a replica is down", finding.QuorumReduced, m.logType == "REPLICATED", func() { m.isReplicaDown = true }},
 		{"a unit of work fills the active log", finding.LogFull, true, func() { holdRestart(files-1, true) }},
 		{"a unit of work nearly fills the active log", finding.LogFilling, files >= 5, func() { holdRestart(files-1-files/10, true) }},
-		{"a unit of work is long-running", finding.RestartPointNotMoving, hasExtents && files > 30 && m.restart < 25 && m.ageOf(25) > 10*time.Minute, func() { holdRestart(25, true) }},
+		{"a unit of work is long-running", finding.RestartPointNotMoving, hasExtents && files > 30 && m.restart < 25 && m.isLongAgo(m.ageOf(25)), func() { holdRestart(25, true) }},
 		{"a unit of work is in doubt", finding.RestartPointNotMoving, hasExtents && files > 30 && m.restart < 25 && m.ageOf(25) > 2*time.Hour, func() { holdRestart(25, false) }},
 		{"images do not fit", finding.ImagesNotRecorded, m.logType == "LINEAR" && !m.leavesImagesToMQ && m.imageExtents > 0 && m.behindAt(m.imageAge) > m.imageExtents+2, func() {
 			m.oldest = m.media

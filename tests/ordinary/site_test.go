@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
@@ -53,7 +54,49 @@ type site struct {
 }
 
 // A generator returns a healthy site, and the same site with one fault.
-type generator func(r *rand.Rand) (healthy, faulty site)
+type generator func(r *rand.Rand, now time.Time) (healthy, faulty site)
+
+// drawTime returns the time of a site's run, in the site's zone. Of six sites in a row, the first
+// runs around the hour that repeats when daylight saving time ends, the second just after the hour
+// that is skipped when it begins, and the third on the day after either change.
+func drawTime(r *rand.Rand, number int) time.Time {
+	// Santiago changes at midnight, and Lord Howe Island by half an hour.
+	names := []string{"Europe/Berlin", "America/New_York", "America/Chicago", "Australia/Sydney", "America/Santiago", "Australia/Lord_Howe"}
+	kind := (number - 1) % 6
+	if kind >= 3 {
+		names = append(names, "UTC", "UTC", "Asia/Tokyo", "Asia/Kolkata")
+	}
+	zone, err := time.LoadLocation(oneOf(r, names...))
+	if err != nil {
+		panic(err)
+	}
+	within := func(d time.Duration) time.Duration { return time.Duration(r.Int64N(int64(d))).Truncate(time.Second) }
+	begins, ends := harness.ClockChanges(zone)
+	switch kind {
+	case 0:
+		return ends.Add(within(150*time.Minute) - 30*time.Minute)
+	case 1:
+		return begins.Add(within(2 * time.Hour))
+	case 2:
+		return oneOf(r, begins, ends).Add(within(26 * time.Hour))
+	}
+	return time.Date(2026, 1, 1+r.IntN(365), 2, 0, r.IntN(60), 0, time.UTC).In(zone)
+}
+
+// readings returns the first and the last instant at which a clock shows the same as at t. They
+// differ in the hour that repeats.
+func readings(t time.Time) (first, last time.Time) {
+	first, last = t, t
+	for _, shift := range []time.Duration{30 * time.Minute, time.Hour} {
+		if earlier := t.Add(-shift); earlier.Format(time.DateTime) == t.Format(time.DateTime) {
+			first = earlier
+		}
+		if later := t.Add(shift); later.Format(time.DateTime) == t.Format(time.DateTime) {
+			last = later
+		}
+	}
+	return first, last
+}
 
 // checkSites checks the sites of one platform. The sample has the given size in CI.
 func checkSites(t *testing.T, sample int, generate generator) {
@@ -68,7 +111,8 @@ func checkSites(t *testing.T, sample int, generate generator) {
 	}
 	var passed, caught int
 	for number := first; number <= last; number++ {
-		healthy, faulty := generate(testrun.Rand(number))
+		r := testrun.Rand(number)
+		healthy, faulty := generate(r, drawTime(r, number))
 		if t.Run(fmt.Sprint(number, "/healthy"), func(t *testing.T) { checkHealthy(t, healthy) }) {
 			passed++
 		}

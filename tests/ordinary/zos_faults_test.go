@@ -197,7 +197,11 @@ func (g *zosGroup) backedUpStructure(r *rand.Rand) *zosStructure {
 // delayBackup makes the last backup of a structure hours or days older, as far as the logs reach.
 func (g *zosGroup) delayBackup(r *rand.Rand) *zosStructure {
 	s := g.backedUpStructure(r)
-	delay := between(r, 150*time.Minute, 5*zosDay)
+	least := 150 * time.Minute
+	if g.now.Add(-6*time.Hour).IsDST() && !g.now.IsDST() { // a time may be in the repeated hour, and an alarm needs both readings
+		least += time.Hour
+	}
+	delay := between(r, least, 5*zosDay)
 	for _, m := range g.running() {
 		delay = min(delay, s.backup.start.Sub(m.logs[1].from))
 	}

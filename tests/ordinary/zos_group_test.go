@@ -6,7 +6,6 @@ import (
 	"slices"
 	"strings"
 	"time"
-	_ "time/tzdata" // Windows has no zone files
 )
 
 // The quoted sources are topics of IBM's MQ documentation.
@@ -115,12 +114,8 @@ type zosSMDS struct {
 	waitPercent int
 }
 
-func drawZOSGroup(r *rand.Rand) *zosGroup {
-	zone, err := time.LoadLocation(oneOf(r, "UTC", "Europe/Berlin", "America/New_York", "Asia/Tokyo"))
-	if err != nil {
-		panic(err)
-	}
-	g := &zosGroup{now: time.Date(2026, 1, 1+r.IntN(365), 2, 0, r.IntN(60), 0, time.UTC).In(zone)}
+func drawZOSGroup(r *rand.Rand, now time.Time) *zosGroup {
+	g := &zosGroup{now: now}
 	g.drawPageSetJob(r)
 	g.drawArchiving(r)
 	for i := range oneOf(r, 1, 2, 2, 2, 3, 4) {

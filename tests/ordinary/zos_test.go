@@ -10,9 +10,9 @@ import (
 
 func TestZOS(t *testing.T) { checkSites(t, 30, generateZOS) }
 
-func generateZOS(r *rand.Rand) (healthy, faulty site) {
+func generateZOS(r *rand.Rand, now time.Time) (healthy, faulty site) {
 	seed := r.Uint64()
-	draw := func() *zosGroup { return drawZOSGroup(rand.New(rand.NewPCG(seed, 0))) }
+	draw := func() *zosGroup { return drawZOSGroup(rand.New(rand.NewPCG(seed, 0)), now) }
 
 	g := draw()
 	healthy = g.site()
@@ -254,7 +254,7 @@ func (g *zosGroup) backupCommands() (due, notDue []string) {
 
 func (g *zosGroup) isFresh(b *zosBackup) bool {
 	// BKUPTIME is local time. In the hour that is repeated in autumn, it may mean an hour earlier.
-	if b.end.Add(-time.Hour).Hour() == b.end.Hour() {
+	if first, _ := readings(b.end); first.Before(b.end) {
 		return false
 	}
 	if b.member == g.backupMember {

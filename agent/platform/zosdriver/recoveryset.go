@@ -191,10 +191,11 @@ func (b *setBuilder) addStructures(ctx context.Context) {
 			}
 		}
 		structure.DSGroup = s.Defined.DSGroup
-		switch at := b.group.Time(s.Backup.EndedAt); {
+		earliestEnd, latestEnd := b.group.Bounds(s.Backup.EndedAt)
+		switch {
 		case !s.Backup.Taken() || !structure.Recoverable:
-		case b.shipped.At.IsZero() || !at.After(b.shipped.At):
-			structure.Backup = runbook.Backup{Member: s.Backup.QueueManager, Start: s.Backup.Start, End: s.Backup.End, StartLRSN: oldest, At: at}
+		case b.shipped.At.IsZero() || !latestEnd.After(b.shipped.At):
+			structure.Backup = runbook.Backup{Member: s.Backup.QueueManager, Start: s.Backup.Start, End: s.Backup.End, StartLRSN: oldest, At: earliestEnd}
 		default:
 			structure.Backup = b.shippedBackup(s.Backup.QueueManager)
 			superseded = append(superseded, s.Name)

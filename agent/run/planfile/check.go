@@ -235,7 +235,7 @@ func (l Log) regression(current recovery.Inventory, stablePositions bool) string
 		case slices.ContainsFunc(l.Points[:i], isSameKind): // only the oldest of a kind counts
 		case k < 0:
 			return fmt.Sprintf("the %s point was %s and is now unknown", saved.Kind, saved.describe())
-		case points[k].isBefore(saved) || !l.isAtOrAfter(saved, segments, points[k]):
+		case points[k].isBefore(saved, current.Observed.Location()) || !l.isAtOrAfter(saved, segments, points[k]):
 			return fmt.Sprintf("the %s point was %s and is now %s: cannot verify that it has not moved backwards", saved.Kind, saved.describe(), points[k].describe())
 		}
 	}
@@ -288,13 +288,13 @@ func segmentName(id recovery.SegmentID) string {
 }
 
 // isBefore reports whether p and other are in the same segment, were reported by the same
-// message or command, and p has the earlier time. If the system's clock was set back, a
-// point that has advanced also looks earlier; the operator must then make a new plan.
-func (p Point) isBefore(other Point) bool {
+// message or command, and p has the earlier time. If the system's clock was set back by
+// hand, a point that has advanced also looks earlier; the operator must then make a new plan.
+func (p Point) isBefore(other Point, zone *time.Location) bool {
 	at, err := mq.ParseTimestamp(p.Entry)
 	otherAt, otherErr := mq.ParseTimestamp(other.Entry)
 	return p.Name == other.Name && p.Origin == other.Origin && err == nil && otherErr == nil &&
-		!at.IsZero() && at.WholeSeconds().Before(otherAt.WholeSeconds().Time)
+		!at.IsZero() && otherAt.WholeSeconds().IsAfter(at.WholeSeconds(), zone)
 }
 
 // isAtOrAfter reports whether current, a point in segments, is known to be in the segment of

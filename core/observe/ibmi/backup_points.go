@@ -47,7 +47,8 @@ func (jr *journalReader) isOtherReceiver(s slot, p recovery.BackupPoint) bool {
 		return false
 	}
 	if p.Position == "" { // the receiver had no attach time
-		return !jr.WallTime(p.At).After(s.start.Time)
+		attached, _ := jr.Bounds(s.start)
+		return !p.At.After(attached)
 	}
 	return !sameSecond(s.start, mq.TimestampOrZero(p.Position))
 }

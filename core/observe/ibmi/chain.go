@@ -38,7 +38,7 @@ func (e *orderError) Error() string {
 // clock was set back.
 //
 // Names are not used, because they do not always increase; see receiverName.
-func orderChain(receivers []Receiver) (receiverChain, error) {
+func orderChain(receivers []Receiver, clock wallClock) (receiverChain, error) {
 	var c receiverChain
 	for _, r := range receivers {
 		if r.State == recovery.Empty {
@@ -48,7 +48,7 @@ func orderChain(receivers []Receiver) (receiverChain, error) {
 		}
 	}
 	if !slices.ContainsFunc(c.receivers, func(r Receiver) bool { return r.Previous.Name != "" || r.Next.Name != "" }) {
-		return c, checkTimeOrder(c.receivers)
+		return c, checkTimeOrder(c.receivers, clock)
 	}
 	fragments, err := linkedFragments(c.receivers)
 	if err != nil {
@@ -72,11 +72,11 @@ func (c receiverChain) fullyLinked() bool {
 // checkTimeOrder verifies that times alone prove the order. The system detaches one
 // receiver and attaches the next at the same instant, so the times of neighbours must
 // match. Equal attach times are ambiguous.
-func checkTimeOrder(receivers []Receiver) error {
+func checkTimeOrder(receivers []Receiver, clock wallClock) error {
 	for i := 1; i < len(receivers); i++ {
 		before, r := receivers[i-1], receivers[i]
 		switch {
-		case !r.Attach.After(before.Attach.Time):
+		case !r.Attach.MayBeAfter(before.Attach, clock.zone) || r.Attach.Equal(before.Attach.Time):
 			return &orderError{fmt.Sprintf("there are no links, and %s was not attached later than %s", r.ID, before.ID)}
 		case before.Detach.IsZero():
 			return &orderError{fmt.Sprintf("there are no links, and %s has no detach time to match the attach time of %s", before.ID, r.ID)}

@@ -101,7 +101,7 @@ func TestOrderChain(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			c, err := orderChain(parseReceiverSpec(test.receivers))
+			c, err := orderChain(parseReceiverSpec(test.receivers), wallClock{})
 			if err != nil || formatChain(c) != test.want {
 				t.Errorf("orderChain = %s, %v; want %s", formatChain(c), err, test.want)
 			}
@@ -126,7 +126,7 @@ func TestOrderChainInvalid(t *testing.T) {
 	}
 	for _, test := range tests {
 		t.Run(test.name, func(t *testing.T) {
-			c, err := orderChain(parseReceiverSpec(test.receivers))
+			c, err := orderChain(parseReceiverSpec(test.receivers), wallClock{})
 			if err == nil || !strings.Contains(err.Error(), test.wantErr) {
 				t.Errorf("orderChain = %s, %v; want error %q", formatChain(c), err, test.wantErr)
 			}
@@ -163,8 +163,8 @@ func TestOrderChainIgnoresRowOrder(t *testing.T) {
 				sorted[i].Attach = mq.Timestamp{Time: sorted[i].Attach.Add(30 * time.Minute)}
 			}
 		}
-		want, wantErr := orderChain(sorted)
-		got, gotErr := orderChain(rapid.Permutation(sorted).Draw(t, "rows"))
+		want, wantErr := orderChain(sorted, wallClock{})
+		got, gotErr := orderChain(rapid.Permutation(sorted).Draw(t, "rows"), wallClock{})
 		if (wantErr == nil) != (gotErr == nil) || wantErr == nil && formatChain(got) != formatChain(want) {
 			t.Fatalf("%s (%v), sorted %s (%v)", formatChain(got), gotErr, formatChain(want), wantErr)
 		}

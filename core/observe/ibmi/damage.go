@@ -118,7 +118,7 @@ func (jr *journalReader) hasDamageEnded(k recovery.KnownSegment) bool {
 	case k.DamagedAt == "":
 		return false
 	case slices.ContainsFunc(jr.chain.receivers, func(r Receiver) bool { return r.hasDamage(k) }):
-		return jr.restoreTime(k.Library, k.Segment).After(mq.TimestampOrZero(k.DamagedAt).Time)
+		return jr.clock.isAfter(jr.restoreTime(k.Library, k.Segment), mq.TimestampOrZero(k.DamagedAt))
 	}
 	return true
 }
@@ -186,7 +186,7 @@ func (jr *journalReader) mediaReceiverSince(since mq.Timestamp) recovery.Segment
 	inv := jr.Inventory
 	for _, r := range inv.Required {
 		entry := mq.TimestampOrZero(r.Entry)
-		if (r.Kind == recovery.Media || r.Kind == recovery.Published) && !entry.IsZero() && entry.Before(since.Time) {
+		if (r.Kind == recovery.Media || r.Kind == recovery.Published) && !entry.IsZero() && since.MayBeAfter(entry, jr.clock.zone) {
 			return inv.Segments[r.From-1].ID
 		}
 	}
@@ -196,5 +196,5 @@ func (jr *journalReader) mediaReceiverSince(since mq.Timestamp) recovery.Segment
 // isReplaced reports whether a receiver was restored, or its name was reused, after MQ had failed to read it.
 func (jr *journalReader) isReplaced(s recovery.Segment, k recovery.KnownSegment) bool {
 	failed := mq.TimestampOrZero(k.FailedAt)
-	return jr.listed[s.ID].Attach.After(failed.Time) || !jr.restoreTime(s.ID.Library, s.ID.Name).Before(failed.WholeSeconds().Time)
+	return jr.clock.isAfter(jr.listed[s.ID].Attach, failed) || !failed.WholeSeconds().MayBeAfter(jr.restoreTime(s.ID.Library, s.ID.Name), jr.clock.zone)
 }

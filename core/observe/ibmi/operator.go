@@ -56,7 +56,7 @@ func (jr *journalReader) reportNameClash(messages []message, queue recovery.Segm
 		return
 	}
 	for _, m := range slices.Backward(messages) {
-		if m.id == attachFailedMessage && m.sent.After(attached.Attach.Time) && jr.mentionsJournal(m) {
+		if m.id == attachFailedMessage && m.sent.MayBeAfter(attached.Attach, jr.clock.zone) && jr.mentionsJournal(m) {
 			jr.Report(jr.nameClash(fmt.Sprintf("CPI70E3 on %s at %s: %s", queue, m.sent, m.row.Text("MESSAGE_TEXT"))))
 			jr.remember(m, "")
 			return

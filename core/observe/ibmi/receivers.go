@@ -41,7 +41,7 @@ var receiverStates = map[string]recovery.State{
 
 // readReceivers returns the receivers of one journal, in response order. t is the
 // response of JOURNAL_RECEIVER_INFO, the SQL view of IBM i that lists receivers.
-func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiver, error) {
+func readReceivers(t *mq.Table, clock wallClock, queueManager, library, journal string) ([]Receiver, error) {
 	if missing := t.Missing("JOURNAL_RECEIVER_LIBRARY", "JOURNAL_RECEIVER_NAME", "STATUS", "ATTACH_TIMESTAMP"); len(missing) > 0 {
 		return nil, &mq.MissingColumnsError{Columns: missing}
 	}
@@ -51,7 +51,7 @@ func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiv
 		if !row.Is("JOURNAL_LIBRARY", library) || !row.Is("JOURNAL_NAME", journal) {
 			continue
 		}
-		r, err := readReceiver(row, queueManager)
+		r, err := readReceiver(row, clock, queueManager)
 		if err != nil {
 			return nil, fmt.Errorf("line %d: %w", row.Line, err)
 		}
@@ -64,7 +64,7 @@ func readReceivers(t *mq.Table, queueManager, library, journal string) ([]Receiv
 	return receivers, nil
 }
 
-func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
+func readReceiver(row mq.Row, clock wallClock, queueManager string) (Receiver, error) {
 	library := row.Text("JOURNAL_RECEIVER_LIBRARY")
 	name := row.Text("JOURNAL_RECEIVER_NAME")
 	if !isObjectName(library) || !isObjectName(name) {
@@ -91,7 +91,7 @@ func readReceiver(row mq.Row, queueManager string) (Receiver, error) {
 	if r.Attach.IsZero() && r.State != recovery.Empty {
 		return r, fmt.Errorf("%s has no attach time: the list was read during a receiver switch", name)
 	}
-	r.readSaveTime(row)
+	r.readSaveTime(row, clock)
 	first, err := mq.ReadNumber(row, "FIRST_SEQUENCE_NUMBER")
 	if err != nil {
 		return r, fmt.Errorf("%s: %w", name, err)
@@ -125,11 +125,15 @@ func readTime(row mq.Row, column string) (mq.Timestamp, error) {
 // the whole receiver, and a save in the same second may have started before the detach.
 // If the check fails, it sets r.SaveDoubt and changes r.State, so that both the plan and
 // the deletion guard treat the receiver as never saved.
-func (r *Receiver) readSaveTime(row mq.Row) {
+func (r *Receiver) readSaveTime(row mq.Row, clock wallClock) {
 	saved, err := readTime(row, "SAVE_TIMESTAMP")
 	r.Saved = saved
 	if !row.Has("SAVE_TIMESTAMP") || r.State != recovery.Saved && r.State != recovery.Freed {
 		return
+	}
+	isAfterDetach := clock.isAfter(saved.WholeSeconds(), r.Detach.WholeSeconds())
+	if r.State == recovery.Freed { // its storage is gone, so a doubt would be an alarm, and would keep nothing
+		isAfterDetach = saved.WholeSeconds().MayBeAfter(r.Detach.WholeSeconds(), clock.zone)
 	}
 	switch {
 	case err != nil:
@@ -138,7 +142,7 @@ func (r *Receiver) readSaveTime(row mq.Row) {
 		r.SaveDoubt = r.Status + " without a save time"
 	case r.Detach.IsZero():
 		r.SaveDoubt = r.Status + " at " + saved.String() + ", but its detach time is unknown"
-	case !saved.WholeSeconds().After(r.Detach.WholeSeconds().Time):
+	case !isAfterDetach:
 		r.SaveDoubt = r.Status + " at " + saved.String() + ", not after it was detached at " + r.Detach.String()
 	default:
 		return
@@ -184,12 +188,12 @@ func (jr *journalReader) listReceivers() bool {
 	if !ok {
 		return false
 	}
-	receivers, err := readReceivers(t, jr.Target.Name, journal.Library, journal.Name)
+	receivers, err := readReceivers(t, jr.clock, jr.Target.Name, journal.Library, journal.Name)
 	if err != nil {
 		jr.AddError(mq.Query{Language: mq.SQL, QueueManager: jr.Target.Name, Text: query}, err)
 		return false
 	}
-	jr.chain, err = orderChain(receivers)
+	jr.chain, err = orderChain(receivers, jr.clock)
 	if err != nil {
 		code := finding.ResponseInvalid
 		if errors.As(err, new(*orderError)) {

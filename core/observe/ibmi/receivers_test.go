@@ -4,6 +4,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -15,7 +16,7 @@ func parseReceiverTable(t *testing.T, body string) ([]Receiver, error) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	return readReceivers(table, "QM1", "LIBA", "AMQAJRN")
+	return readReceivers(table, wallClock{}, "QM1", "LIBA", "AMQAJRN")
 }
 
 // minimalHeader has the columns that a list of receivers must have. In the rows below, a
@@ -217,4 +218,27 @@ func TestSaveTimes(t *testing.T) {
 		{name: "no detach time", system: withSaveTimes().edited(t, "receivers", "2026-05-27-12.20.00.000000,AMQA000005", ",AMQA000005"), deletes: archivesFirst, findings: "not-saved"},
 		{name: "freed without a save time", system: withSaveTimes("").edited(t, "receivers", "SAVED,100412,1,500", "FREED,100412,1,500"), deletes: archivesFirst, findings: "not-saved"},
 	})
+}
+
+// A save at 02:50 summer time is before a detach at 02:10 winter time, so it lacks entries.
+func TestSaveInRepeatedHour(t *testing.T) {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for row, want := range map[string]recovery.State{
+		"SAVED,2026-10-25-02.10.00,2026-10-25-02.50.00": recovery.Online,
+		"SAVED,2026-10-25-02.10.00,2026-10-25-03.00.00": recovery.Saved,
+		"SAVED,2026-10-24-02.10.00,2026-10-24-02.50.00": recovery.Saved,
+		"FREED,2026-10-25-02.50.00,2026-10-25-02.10.00": recovery.Freed,
+	} {
+		table, err := mq.ReadTable([]byte(minimalHeader + ",DETACH_TIMESTAMP,SAVE_TIMESTAMP\nLIBA,AMQA000001," + strings.Replace(row, ",", ",1260527101500,", 1) + "\n"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		receivers, err := readReceivers(table, wallClock{berlin}, "QM1", "LIBA", "AMQAJRN")
+		if err != nil || receivers[0].State != want {
+			t.Errorf("%s: got %+v, %v; want %s", row, receivers, err, want)
+		}
+	}
 }

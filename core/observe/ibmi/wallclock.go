@@ -30,6 +30,9 @@ func mayRepeat(s mq.Timestamp) bool { return s.Hour() < 4 || s.Hour() >= 22 }
 // bounds returns the earliest and latest instants that the local time s can denote.
 func (c wallClock) bounds(s mq.Timestamp) (earliest, latest time.Time) { return s.Bounds(c.zone) }
 
+// isAfter reports whether the local time second is after the local time first by every reading.
+func (c wallClock) isAfter(second, first mq.Timestamp) bool { return second.IsAfter(first, c.zone) }
+
 // subtract returns the earliest local time that can be d before the local time s.
 func (c wallClock) subtract(s mq.Timestamp, d time.Duration) mq.Timestamp {
 	earliest, _ := c.bounds(s)

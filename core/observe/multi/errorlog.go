@@ -218,24 +218,25 @@ func (r *logReader) whyRecordUnreliable(marks errlog.Marks, mark *errlog.Mark) s
 // may predate the start of the queue manager. It returns "" if the message's time is
 // acceptable.
 func (r *logReader) whyRecordTimeInvalid(record errlog.FileRecord) string {
-	logged := mq.Timestamp{Time: record.Time}
-	if record.Clock == errlog.UTC && !r.Observed.IsZero() {
-		logged = r.WallTime(record.Time)
+	earliest, latest := record.Time, record.Time
+	if record.Clock == errlog.Local {
+		earliest, latest = r.Bounds(mq.Timestamp{Time: record.Time})
 	}
 	startDate, _ := r.status.attribute("STARTDA")
 	startTime, _ := r.status.attribute("STARTTI")
 	start, err := mq.ParseTimestamp(startDate + " " + startTime)
+	earliestStart, _ := r.Bounds(start)
 	// The start is in local time. A UTC time can be converted to that only if the time of
 	// the observation is known.
 	hasLocalTime := record.Clock == errlog.Local || !r.Observed.IsZero()
 	switch {
-	case startDate != "" && (err != nil || !hasLocalTime || logged.Before(start.Time)):
+	case startDate != "" && (err != nil || !hasLocalTime || latest.Before(earliestStart)):
 		return fmt.Sprintf("%s may predate the start of the queue manager at %s %s", record, startDate, startTime)
 	case r.Observed.IsZero():
 		return ""
-	case r.Now.Sub(logged.Time) > maxLoggedPointAge:
+	case r.Observed.Sub(latest) > maxLoggedPointAge:
 		return fmt.Sprintf("%s is older than %s (current time %s)", record, maxLoggedPointAge, r.Now)
-	case logged.Sub(r.Now.Time) > time.Hour: // up to an hour is accepted, as the clock may have gone back
+	case earliest.Sub(r.Observed) > time.Hour: // up to an hour is accepted, as the clock may have gone back
 		return fmt.Sprintf("%s is in the future (current time %s)", record, r.Now)
 	}
 	return ""

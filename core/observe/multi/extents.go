@@ -213,11 +213,11 @@ type logReader struct {
 	observe.Observer
 	facts ExtentFacts
 
-	status      status       // the first reading of DISPLAY QMSTATUS
-	settings    logSettings  // from qm.ini
-	isRunning   bool         // the queue manager is running on this host
-	incarnation incarnation  // identifies the log among others with the same extent names
-	created     mq.Timestamp // when the log was created; zero if unknown
+	status      status      // the first reading of DISPLAY QMSTATUS
+	settings    logSettings // from qm.ini
+	isRunning   bool        // the queue manager is running on this host
+	incarnation incarnation // identifies the log among others with the same extent names
+	created     time.Time   // when the log was created, at the earliest; zero if unknown
 
 	current, restart, media extentPoint // from the first reading
 

@@ -228,8 +228,8 @@ func (r *logReader) resolveLineage() {
 	}
 	r.AddRevert(r.incarnation.divergedAt()) // version 0.5.0 recorded a revert only there
 	// A creation time in the future is ignored: it would hide all history.
-	if at := observe.CreationTime(r.incarnation.qmid); !r.Observed.IsZero() && !r.WallTime(r.Observed).Before(at.Time) {
-		r.created = at
+	if created, _ := observe.CreationTime(r.incarnation.qmid).PastBounds(r.Observed); !created.After(r.Observed) {
+		r.created = created
 	}
 	r.PastPoints = slices.DeleteFunc(r.PastPoints, func(past observe.PastPoint) bool {
 		if past.Lineage == "" {
@@ -273,5 +273,5 @@ func (r *logReader) predatesLog(at time.Time) bool {
 
 // beforeCreation reports whether a time is before the creation of this log.
 func (r *logReader) beforeCreation(at time.Time) bool {
-	return !r.created.IsZero() && r.WallTime(at).Before(r.created.Time)
+	return at.Before(r.created)
 }

@@ -179,7 +179,8 @@ func (r *logReader) wasRolledForward(copies []recovery.Copy) bool {
 	if newest.Modified.IsZero() || started.IsZero() || r.Observed.IsZero() {
 		return false
 	}
-	isBeforeStart := r.WallTime(newest.Modified).Before(started.Time)
+	_, latestStart := started.PastBounds(r.Observed)
+	isBeforeStart := newest.Modified.Before(latestStart)
 	isOfOtherClock := newest.Modified.Sub(r.Observed) > fileTimeTolerance // as after a restore into an estate
 	return isBeforeStart || isOfOtherClock
 }

@@ -74,14 +74,18 @@ func (g *Group) gapFindings() []finding.Finding {
 	return []finding.Finding{f}
 }
 
-// Follows reports whether g.Events[i] is known to be later than g.Events[j]. Without
-// distinct time stamps, only messages of the same member have an order.
+// Follows reports whether g.Events[i] is known to be later than g.Events[j]. If their time
+// stamps do not decide that, only messages of the same member have an order.
 func (g *Group) Follows(i, j int) bool {
 	a, b := &g.Events[i], &g.Events[j]
-	if a.At.IsZero() || b.At.IsZero() || a.At.Equal(b.At.Time) {
-		return a.Member == b.Member && i > j
+	hasTimes := !a.At.IsZero() && !b.At.IsZero()
+	if hasTimes && a.At.IsAfter(b.At, g.Zone()) {
+		return true
 	}
-	return a.At.After(b.At.Time)
+	if hasTimes && b.At.IsAfter(a.At, g.Zone()) {
+		return false
+	}
+	return a.Member == b.Member && i > j
 }
 
 // failureCode returns the finding code for a message, or "" if the message reports no
@@ -116,12 +120,15 @@ func (e Event) isLostConnection() bool {
 	return e.Is("CSQE142", "CSQE143") || e.Is("CSQE007") && strings.Contains(e.Text, "EEPLLOSSCONN")
 }
 
-func (g *Group) isOld(e Event) bool { return !e.At.IsZero() && g.Now.Sub(e.At.Time) > recentFailureAge }
+func (g *Group) isOld(e Event) bool {
+	_, latest := e.At.PastBounds(g.Observed)
+	return !latest.IsZero() && g.Observed.Sub(latest) > recentFailureAge
+}
 
 // isOver reports whether a status that is newer than a message shows that its problem has ended.
 // No status covers the other messages, so they only age.
 func (g *Group) isOver(e Event) bool {
-	if !g.Now.IsZero() && e.At.After(g.Now.Time) { // the console log is collected last
+	if _, latest := e.At.PastBounds(g.Observed); latest.After(g.Observed) { // the console log is collected last
 		return false
 	}
 	if e.Is("CSQJ110", "CSQJ111", "CSQJ115", "CSQJ128") { // last active log; out of space; offload failed; offload task failed

@@ -75,33 +75,11 @@ func parseDateTime(date, timeOfDay string) mq.Timestamp {
 	return stamp
 }
 
-// Time converts a time stamp without a zone, as MQ prints it, to a point in time in the
-// group's time zone. It returns zero if the time stamp or the group's clock is unknown.
-func (g *Group) Time(s mq.Timestamp) time.Time {
-	if g.Observed.IsZero() {
-		return time.Time{}
-	}
-	return StampTime(s, g.Observed.Location())
+// Bounds returns the earliest and the latest instant at which the group can have printed a local
+// time, to the second. Both are zero if that time or the group's clock is unknown.
+func (g *Group) Bounds(s mq.Timestamp) (earliest, latest time.Time) {
+	return s.WholeSeconds().PastBounds(g.Observed)
 }
 
-// StampTime converts a local time stamp to a point in time, to the second. In the hour
-// that repeats when daylight saving time ends it returns the earlier time, so a backup
-// never appears newer than it is.
-func StampTime(stamp mq.Timestamp, zone *time.Location) time.Time {
-	if stamp.IsZero() {
-		return time.Time{}
-	}
-	stamp = stamp.WholeSeconds()
-	y, m, d := stamp.Date()
-	at := time.Date(y, m, d, stamp.Hour(), stamp.Minute(), stamp.Time.Second(), 0, zone)
-	// Try the UTC offsets of the previous and the next day. If one of them gives the same
-	// local time at an earlier moment, the hour is repeated.
-	for _, shift := range []time.Duration{-24 * time.Hour, 24 * time.Hour} {
-		_, offset := at.Add(shift).Zone()
-		candidate := stamp.Add(-time.Duration(offset) * time.Second).In(zone)
-		if mq.LocalTimestamp(candidate).Equal(stamp.Time) && candidate.Before(at) {
-			at = candidate
-		}
-	}
-	return at
-}
+// Zone returns the group's time zone, or else the UTC offset of its clock.
+func (g *Group) Zone() *time.Location { return g.Observed.Location() }

@@ -441,7 +441,7 @@ func (p Planner) forecast(ctx context.Context, input space.Input, lag mediaLag, 
 		images.Estimate = estimate
 		risk := p.rollbackRisk(write, units.running)
 		// One look cannot show whether a young unit lasts, unless applies have met such units.
-		if !units.running.IsShort || write.CountsShortUnits || !history.Postponed.Since.IsZero() {
+		if !units.running.IsShort || units.running.MayBeOlder || write.CountsShortUnits || !history.Postponed.Since.IsZero() {
 			images.RollbackRisk = risk
 		}
 		input.Images = &images

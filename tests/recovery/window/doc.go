@@ -25,6 +25,9 @@
 // The agent's clock is the estate's, so it never jumps. The target's clock does not jump on z/OS,
 // which has no such fault, or back on IBM i; see docs/limits.md.
 //
+// A site whose zone has daylight saving time lives through its beginning or its end.
+// TestClockChanges has hourly runs in both nights.
+//
 // TestStaleHost has two hosts with one PostgreSQL ledger and different configurations.
 //
 // A site depends only on its number and MQHK_SEED. A failure prints its commands.

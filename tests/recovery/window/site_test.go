@@ -115,6 +115,10 @@ type site struct {
 }
 
 func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {
+	return newSiteAt(t, k, r, period, drawStart(t, r, period))
+}
+
+func newSiteAt(t *testing.T, k kind, r *rand.Rand, period time.Duration, start time.Time) *site {
 	s := &site{kind: k, t: t, rand: r, dir: t.TempDir(), period: period, host: "a", otherHost: "b"}
 	if *keepFlag != "" {
 		s.dir = filepath.Join(*keepFlag, t.Name())
@@ -124,7 +128,7 @@ func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {
 			t.Log(strings.Join(s.trace, "\n"))
 		}
 	})
-	zone := oneOf(r, "UTC", "America/Chicago", "Asia/Kolkata")
+	zone := start.Location().String()
 	block := fmt.Sprintf("queue_manager %q {\nplatform = %q", target, k.platform)
 	if k.isGroup() {
 		block = fmt.Sprintf("sharing_group %q {\nmembers = [%q, %q]", target, k.members[0], k.members[1])
@@ -135,8 +139,23 @@ func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {
 			"same_filesystem = true", fmt.Sprintf("grace_period = %q", oneOf(r, 0, gracePeriod)), "}")
 		s.check(os.Mkdir(s.path("vault"), 0o700))
 	}
-	s.must(s.sim(append([]string{"init", target, "--platform", k.platform, "--zone", zone, "--no-sync"}, k.init...)...))
+	s.must(s.sim(append([]string{"init", target, "--platform", k.platform, "--zone", zone, "--start", start.Format("2006-01-02T15:04:05"), "--no-sync"}, k.init...)...))
 	return s
+}
+
+// drawStart returns when a site begins, in its zone. If the zone has daylight saving time, one of
+// the first runs is due within an hour of its beginning or its end.
+func drawStart(t *testing.T, r *rand.Rand, period time.Duration) time.Time {
+	zone, err := time.LoadLocation(oneOf(r, "UTC", "Asia/Kolkata", "America/Chicago", "Europe/Berlin", "Australia/Sydney"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	begins, ends := harness.ClockChanges(zone)
+	if ends.IsZero() {
+		return time.Date(2026, time.January, 5, 6, 0, 0, 0, zone)
+	}
+	run := oneOf(r, begins, ends, ends).Add(time.Duration(r.IntN(120)-60) * time.Minute)
+	return run.Add(-time.Duration(2+r.IntN(4)) * period)
 }
 
 func (s *site) setPolicy(p policy) {

@@ -240,3 +240,48 @@ func (s *site) shiftClock() {
 		s.must(s.sim("fault", target, oneOf(s.rand, s.clockFaults...), oneOf(s.rand, "1h", "30h", "720h")))
 	}
 }
+
+// Hourly runs through the nights on which daylight saving time begins and ends raise no alarm,
+// and the backups of the window roll forward.
+func TestClockChanges(t *testing.T) {
+	testrun.Integration(t)
+	zones := []string{"America/Chicago", "Australia/Sydney", "Europe/Berlin"}
+	for i, k := range kinds {
+		for j, night := range []string{"ends", "begins"} {
+			isInSample := night == "ends" && (k.name == "multi-manual" || k.name == "ibmi")
+			if !isInSample && !testrun.Nightly() {
+				continue
+			}
+			t.Run(k.name+"/"+night, func(t *testing.T) {
+				t.Parallel()
+				r := testrun.Rand(2*i + j)
+				zone, err := time.LoadLocation(oneOf(r, zones...))
+				if err != nil {
+					t.Fatal(err)
+				}
+				begins, change := harness.ClockChanges(zone)
+				if night == "begins" {
+					change = begins
+				}
+				start := change.Add(-3*time.Hour + time.Duration(r.IntN(60))*time.Minute)
+				s := newSiteAt(t, k, r, time.Hour, start)
+				s.playHours(6)
+			})
+		}
+	}
+}
+
+func (s *site) playHours(count int) {
+	s.setPolicy(policy{window: 2 * time.Hour, setting: "recovery_window", strategy: "conservative", unsaved: "delete", hasStore: s.needsStore(), recordsImages: true})
+	s.startWorkload(60, 0)
+	for hour := range count {
+		s.passPeriod(s.backUp)
+		usableSince := s.apply()
+		if hour > 0 { // the first run is a dry run
+			s.must(s.mqhk("plan", "--fail-on", "warning"))
+		}
+		if promised := s.promisedBackups(usableSince); len(promised) > 0 {
+			s.check(s.rollForward(promised[0]))
+		}
+	}
+}

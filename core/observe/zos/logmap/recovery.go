@@ -34,7 +34,7 @@ type Group struct {
 
 	group        *zos.Group
 	oldestLRSN   bsds.LRSN   // LRSN of the oldest current backup, from DISPLAY USAGE (CSQI070I)
-	oldestEnded  time.Time   // earliest time at which a current backup ended
+	oldestEnded  time.Time   // when the oldest current backup ended, at the latest
 	backupStarts []zos.Event // the messages that report the start of a backup (CSQE120I)
 }
 
@@ -51,7 +51,7 @@ func NewGroup(g *zos.Group) *Group {
 		}
 	}
 	for _, s := range g.Structures {
-		if ended := g.Time(s.Backup.EndedAt); s.Backup.Taken() && !ended.IsZero() && (maps.oldestEnded.IsZero() || ended.Before(maps.oldestEnded)) {
+		if _, ended := g.Bounds(s.Backup.EndedAt); s.Backup.Taken() && !ended.IsZero() && (maps.oldestEnded.IsZero() || ended.Before(maps.oldestEnded)) {
 			maps.oldestEnded = ended
 		}
 	}
@@ -78,8 +78,8 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 		return Start{}, false
 	}
 	// Lower the upper bound: the backup started before it ended.
-	ended := g.group.Time(s.Backup.EndedAt)
-	if lrsn, ok := bsds.LRSNAt(ended.Add(clockSkew)); ok && lrsn.Width() == low.Width() && !high.Before(lrsn) {
+	earliestEnd, latestEnd := g.group.Bounds(s.Backup.EndedAt)
+	if lrsn, ok := bsds.LRSNAt(latestEnd.Add(clockSkew)); ok && lrsn.Width() == low.Width() && !high.Before(lrsn) {
 		high = lrsn
 	}
 	// Raise the lower bound: the backup is no older than the oldest current backup in the
@@ -94,9 +94,9 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 		high = low
 	}
 	start := Start{Earliest: AddDuration(low, -MaxExclint), Latest: high}
-	// If this is the oldest backup, the LRSN that MQ reports is about this backup. Use it if
+	// If this may be the oldest backup, the LRSN that MQ reports may be about it. Use that if
 	// it is even earlier than the estimate.
-	if g.oldestLRSN.Before(start.Earliest) && !ended.After(g.oldestEnded) {
+	if g.oldestLRSN.Before(start.Earliest) && !earliestEnd.After(g.oldestEnded) {
 		start.Earliest = g.oldestLRSN
 	}
 	return start, true
@@ -108,11 +108,12 @@ func (g *Group) RecoveryStart(s *zos.Structure) (Start, bool) {
 func (g *Group) delayAfterOldest(s *zos.Structure) time.Duration {
 	for i := range g.backupStarts {
 		e := &g.backupStarts[i]
-		if e.Structure != s.Name || e.Member != s.Backup.QueueManager || e.At.IsZero() || e.At.After(s.Backup.EndedAt.Time) {
+		if e.Structure != s.Name || e.Member != s.Backup.QueueManager || e.At.IsZero() || e.At.IsAfter(s.Backup.EndedAt, g.group.Zone()) {
 			continue
 		}
 		if rba, err := bsds.ParseRBA(e.Values["RBA"]); err == nil && rba.Wide() == s.Backup.Start.Wide() && !g.oldestEnded.IsZero() {
-			return max(0, g.group.Time(e.At).Sub(g.oldestEnded)-time.Second) // printed times are truncated to seconds
+			started, _ := g.group.Bounds(e.At)
+			return max(0, started.Sub(g.oldestEnded)-time.Second) // printed times are truncated to seconds
 		}
 	}
 	return 0

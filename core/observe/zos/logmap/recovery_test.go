@@ -171,3 +171,37 @@ func TestRangeOutsideTheBSDSIsNotReadable(t *testing.T) {
 		}
 	}
 }
+
+// A backup ends in either pass of the repeated hour. The range of each start must contain the
+// real one, and must not reach back to where the idle member began its log.
+func TestRecoveryStartInRepeatedHour(t *testing.T) {
+	for _, name := range []string{"Europe/Berlin", "America/Chicago", "Australia/Sydney"} {
+		zone, err := time.LoadLocation(name)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, change := time.Date(2027, time.January, 1, 0, 0, 0, 0, zone).ZoneBounds()
+		if change.IsDST() {
+			_, change = change.ZoneBounds()
+		}
+		for _, oldest := range []time.Time{change.Add(-30 * time.Minute), change.Add(30 * time.Minute)} {
+			times := map[string]time.Time{"OLD": oldest, "NEW": change.Add(70 * time.Minute)}
+			g := idleGroup()
+			g.Observed = change.Add(2 * time.Hour)
+			g.Members[0].Usage.Structures.From, _ = bsds.LRSNAt(oldest)
+			for i := range g.Structures {
+				g.Structures[i].Backup.EndedAt = mq.LocalTimestamp(times[g.Structures[i].Name])
+				g.Events[i].At = g.Structures[i].Backup.EndedAt
+			}
+			for _, s := range g.Structures {
+				start, _ := logmap.NewGroup(g).RecoveryStart(&s)
+				earliest, _ := start.Earliest.Time()
+				latest, _ := start.Latest.Time()
+				at := times[s.Name]
+				if earliest.After(at.Add(-logmap.MaxExclint)) || earliest.Before(at.Add(-2*time.Hour)) || latest.Before(at) {
+					t.Errorf("%s started at %s, but the range is %s to %s", s.Name, at.UTC(), earliest, latest)
+				}
+			}
+		}
+	}
+}

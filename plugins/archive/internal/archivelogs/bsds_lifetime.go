@@ -71,8 +71,9 @@ func (p *planner) oldestBackup(member string) (name string, age time.Duration, k
 		}
 	}
 	for _, s := range p.group.Structures {
-		if isRecoverable, _ := s.Recoverable(); isRecoverable && s.Backup.Taken() && !s.Backup.EndedAt.IsZero() && !p.group.Now.IsZero() {
-			consider(fmt.Sprintf("backup of %s (%s)", s.Name, s.Backup.EndedAt), p.group.Now.Sub(s.Backup.EndedAt.Time))
+		_, ended := p.group.Bounds(s.Backup.EndedAt)
+		if isRecoverable, _ := s.Recoverable(); isRecoverable && s.Backup.Taken() && !ended.IsZero() {
+			consider(fmt.Sprintf("backup of %s (%s)", s.Name, s.Backup.EndedAt), p.group.Observed.Sub(ended))
 		}
 	}
 	return name, age, known
