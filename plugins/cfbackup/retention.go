@@ -67,13 +67,15 @@ func (pl *planner) reusesActiveLogsWithin(m *zos.Member, period time.Duration) b
 // checkBSDSCapacity reports a member on which the backups, repeated at every interval, would push
 // the log of its page set backups out of the BSDS. It counts every structure of the member, whether
 // or not its backup is due. It uses their size, because the archive rate shows this only afterwards.
+// Only a backup shows that size: a structure also holds messages that are not persistent, and the
+// members also log work on other queues.
 func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 	var bytes float64
 	for _, plan := range pl.structures {
 		// If the reply about the last backup was not understood, the size is only an upper bound.
-		hasEstimate := plan.decision == backUp || !pl.readiness[plan.Name].isExplained
+		hasEstimate := plan.Backup.Taken() && (plan.decision == backUp || !pl.readiness[plan.Name].isExplained)
 		if plan.decision.needsBackups() && hasEstimate && cmp.Or(plan.member.name, pl.target.Backup) == m.Name {
-			bytes += float64(pl.repeatedSize(plan))
+			bytes += float64(plan.size.Value)
 		}
 	}
 	rate := logmap.ArchiveRateOf(m, pl.group.Observed, day)
@@ -97,40 +99,6 @@ func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 		"backups of %s every %s write %.0f archive logs in %s, for which its page set backups need the log, but the BSDS lists only MAXARCH(%d)",
 		humanize.BytesUp(int64(bytes)), formatDuration(interval), entries, formatDuration(span), rate.Capacity.Value).
 		WithMeasurement(entries, finding.Count).WithRemedy("Use %s.", strings.Join(remedies, ", or ")), true
-}
-
-// repeatedSize estimates the bytes of each of a structure's coming backups. They also hold the
-// messages that came too late for the last one, if these are still in the structure.
-func (pl *planner) repeatedSize(plan structurePlan) int64 {
-	content, _ := pl.contentSize(plan.Structure)
-	return max(plan.size.Value, min(content.Value, plan.size.Value+pl.logDuringBackup(plan.Structure)))
-}
-
-// logDuringBackup returns the bytes of the logs that other members began or filled around the last
-// backup. A backup leaves out the messages of its last EXCLINT seconds, so it misses a burst at that
-// time. The log of the backup's own member does not count, because backups fill that too. Nor does that
-// of the backup queue manager, to which no application puts messages.
-func (pl *planner) logDuringBackup(s zos.Structure) (bytes int64) {
-	const usualDuration = time.Minute // MQ reports only the end of a backup
-	end, _ := pl.group.Bounds(s.Backup.EndedAt)
-	start := end.Add(-usualDuration - pl.config.Duration("exclint"))
-	isDuring := func(t time.Time) bool { return t.After(start) && !t.After(end) }
-	for _, name := range pl.requiredMembers(s) {
-		m, ok := pl.group.Member(name)
-		if !ok || m.BSDS == nil || name == s.Backup.QueueManager || name == pl.target.Backup || end.IsZero() {
-			continue
-		}
-		isCounted := map[bsds.RBA]bool{} // an archive log may still be an active log too
-		for _, logs := range [][]bsds.Log{m.BSDS.Active[0], m.BSDS.Archive[0]} {
-			for i := range logs {
-				if log := &logs[i]; (isDuring(log.StartTime) || isDuring(log.EndTime)) && !isCounted[log.Start] {
-					isCounted[log.Start] = true
-					bytes = min(bytes+loggedBytes(log), maxBytes)
-				}
-			}
-		}
-	}
-	return bytes
 }
 
 // pageSetLogSpan returns for how long a member's two newest page set backups need its log.

@@ -65,3 +65,21 @@ func TestBackupsThatFillTheBSDS(t *testing.T) {
 		t.Errorf("with weekly page set backups: got %q", got)
 	}
 }
+
+// The log that another member switches during a backup need not hold messages for the structure.
+func TestLogSwitchDuringBackup(t *testing.T) {
+	g := newGroup()
+	g.Members[2].Log.Parameters["MAXARCH"] = "72" // just enough; see TestBackupsThatFillTheBSDS
+	for i := range g.Structures {
+		setBackupAge(&g, i, time.Hour)
+		g.Structures[i].Backup.SizeMB = zos.KnownNumber(1)
+		g.Structures[i].SizeMaxKB = zos.KnownNumber(64 << 10)
+		g.Structures[i].SizeUsed = zos.KnownNumber(50) // mostly messages that are not persistent
+	}
+	g.Members[0].BSDS.Active[0][0].StartTime = g.Observed.Add(-time.Hour - 10*time.Second)
+	for _, f := range plannerFor(t, &g, map[string]any{"interval": time.Hour}).findings() {
+		if f.Code == finding.SegmentAtRisk {
+			t.Error(f.Message)
+		}
+	}
+}

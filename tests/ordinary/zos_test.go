@@ -19,9 +19,6 @@ func generateZOS(r *rand.Rand, now time.Time) (healthy, faulty site) {
 	healthy.unneeded = g.unneededOfOneCopy()
 	healthy.due, healthy.notDue = g.backupCommands()
 	healthy.obstacles, healthy.minorObstacles = g.obstacles()
-	if g.switchedLogDuringBackup() {
-		healthy.minorObstacles = append(healthy.minorObstacles, "for which its page set backups need the log")
-	}
 
 	g = draw()
 	fault := g.addFault(r)
@@ -30,26 +27,6 @@ func generateZOS(r *rand.Rand, now time.Time) (healthy, faulty site) {
 	faulty.fault = fault.name
 	faulty.alarm = fault.alarm
 	return healthy, faulty
-}
-
-// switchedLogDuringBackup reports whether a member with applications began a log in the 90 seconds
-// before the end of a structure backup. That looks like a burst of messages which the backup has
-// missed, so the manual lets the forecast for MAXARCH assume that the next backups hold them all.
-func (g *zosGroup) switchedLogDuringBackup() bool {
-	for _, s := range g.structures {
-		for _, m := range g.members {
-			if s.backup == nil || m == s.backup.member || m == g.backupMember {
-				continue
-			}
-			isDuring := func(log zosLog) bool {
-				return log.from.After(s.backup.end.Add(-90*time.Second)) && !log.from.After(s.backup.end)
-			}
-			if slices.ContainsFunc(m.logs, isDuring) {
-				return true
-			}
-		}
-	}
-	return false
 }
 
 // site returns the input, with the policy of "Run unattended" in docs/platforms/zos.md.
