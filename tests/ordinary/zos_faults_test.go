@@ -159,6 +159,14 @@ func (g *zosGroup) lowerMaxArchives(_ *rand.Rand) bool {
 	m, first, end := g.reliedOnArchives()
 	limit := m.archived() - first + 4
 	untilNextBackup := g.pageSets.latest.Add(g.pageSets.cycle).Sub(g.now)
+	// A single note does not show that the job is weekly. mqhk then expects a daily job, and rightly
+	// warns only of a loss before the next backup of that.
+	if g.pageSets.noted == 1 {
+		untilNextBackup = zosDay
+		if age := g.now.Sub(g.pageSets.latest); age < zosDay {
+			untilNextBackup -= age
+		}
+	}
 	if first == end || limit < zosMinMAXARCH || untilNextBackup < 10*m.switchInterval {
 		return false
 	}
