@@ -108,6 +108,9 @@ func (g *zosGroup) archive(m *zosMember, logCopy, index int) zosArchive {
 	if settings.retention > 0 {
 		year, month, day := a.created.Date()
 		a.expires = time.Date(year, month, day+settings.retention, 0, 0, 0, 0, g.now.Location())
+		if a.expires.Hour() == 23 { // in Santiago, one day of the year begins at 01:00
+			a.expires = a.expires.Add(time.Hour)
+		}
 	}
 	a.isListed = index >= m.archived()-settings.maxArchives && !a.isUnlisted
 	// "Using CSQ6ARVP": a data set on disk is catalogued even with CATALOG(NO).

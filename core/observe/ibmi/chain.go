@@ -54,7 +54,7 @@ func orderChain(receivers []Receiver, clock wallClock) (receiverChain, error) {
 	if err != nil {
 		return c, err
 	}
-	c.receivers, c.breaks, err = joinFragments(fragments)
+	c.receivers, c.breaks, err = joinFragments(fragments, clock)
 	return c, err
 }
 
@@ -165,17 +165,21 @@ func successors(receivers []Receiver) ([]int, error) {
 // Each fragment must begin after the last receiver of the previous fragment was attached.
 // If there are more than two fragments, it also must not begin before that receiver was
 // detached. With exactly two, such an overlap is accepted, since the clock may have been
-// set back between them. A wrong order of the two is detected later, because the
-// currently attached receiver must come last.
-func joinFragments(fragments [][]Receiver) ([]Receiver, []int, error) {
+// set back between them, and so is a doubt about the repeated hour. A wrong order of the
+// two is detected later, because the currently attached receiver must come last.
+func joinFragments(fragments [][]Receiver, clock wallClock) ([]Receiver, []int, error) {
 	slices.SortStableFunc(fragments, func(a, b []Receiver) int { return a[0].Attach.Compare(b[0].Attach.Time) })
 	var receivers []Receiver
 	var breaks []int
 	for i, fragment := range fragments {
 		if i > 0 {
 			before := receivers[len(receivers)-1]
-			overlap := len(fragments) > 2 && fragment[0].Attach.Before(before.Detach.WholeSeconds().Time)
-			if overlap || !fragment[0].Attach.After(before.Attach.Time) {
+			attach := fragment[0].Attach
+			follows := attach.MayBeAfter(before.Attach, clock.zone)
+			if len(fragments) > 2 {
+				follows = clock.isAfter(attach, before.Attach) && !attach.Before(before.Detach.WholeSeconds().Time)
+			}
+			if !follows {
 				return nil, nil, &orderError{fmt.Sprintf("%s and %s belong to parts of the chain that overlap in time", before.ID, fragment[0].ID)}
 			}
 			breaks = append(breaks, len(receivers))
