@@ -80,7 +80,14 @@ func drawMultiManager(r *rand.Rand, now time.Time) multiManager {
 	m.drawQueues(r)
 	m.drawLog(r)
 	m.drawDisk(r)
+	// Without the zone, a unit of work that began before the clock changed looks an hour off.
+	// docs/limits.md says so.
+	m.hasZone = m.hasZone || slices.ContainsFunc(m.units, m.hasClockChangedWithin)
 	return m
+}
+
+func (m *multiManager) hasClockChangedWithin(age time.Duration) bool {
+	return m.now.Add(-age).IsDST() != m.now.IsDST()
 }
 
 func (m *multiManager) drawSettings(r *rand.Rand) {
@@ -302,6 +309,9 @@ func (m *multiManager) mayBeOlder(age time.Duration) bool {
 // isLongAgo reports whether an event of this age is over ten minutes from now by both readings of
 // its local time. Otherwise that time is no reason for an alarm.
 func (m *multiManager) isLongAgo(age time.Duration) bool {
+	if !m.hasZone && m.hasClockChangedWithin(age) {
+		return false
+	}
 	_, last := readings(m.now.Add(-age))
 	return min(age, m.now.Sub(last).Abs()) > 10*time.Minute
 }
