@@ -60,8 +60,9 @@ func (o *Observer) AddRevert(at time.Time) {
 // predatesRevert reports whether a note was added before the last revert was found. The ID shows that even
 // if a clock has gone back with the log, and the time shows it for the note of another ledger.
 func (o *Observer) predatesRevert(n agentstate.Note) bool {
-	id, _ := strconv.ParseInt(n.ID, 10, 64) // 0 if only another ledger has the note
-	return id > 0 && id <= o.lastOldNoteID || n.At.Before(o.revertedAt)
+	id, _ := strconv.ParseInt(n.ID, 10, 64)                               // 0 if only another ledger has the note
+	isTimeWrong := !o.Observed.IsZero() && o.revertedAt.After(o.Observed) // no new note could end the warning
+	return id > 0 && id <= o.lastOldNoteID || n.At.Before(o.revertedAt) && !isTimeWrong
 }
 
 // CheckNotesAfterRevert warns of each note that is older than the last revert. Its backup may belong to
@@ -100,7 +101,7 @@ func remedyAfterRevert(n agentstate.Note) string {
 		args = slices.Insert(args, 0, n.Text)
 	}
 	quoted, _ := shell.Line(args...) // the ledger accepts only printable notes
-	return fmt.Sprintf("If the note's backup was taken between the backup that you restored and the restore, it cannot be rolled forward: "+
+	return fmt.Sprintf("If the note's backup was taken between the backup that you restored and the restore, or before a cold start, it cannot be rolled forward: "+
 		"discard it, and end the note. A restore that was only a test does not count. Any other backup needs a new note first: `mqhk note data-backup {target} %s`. "+
 		"Then end the old note: `mqhk note end {target} %s`.", quoted, id)
 }

@@ -3,6 +3,9 @@ package transcript
 import (
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/core/agentstate"
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 func TestAnonymiseKeepsDumpComments(t *testing.T) {
@@ -36,6 +39,22 @@ func TestAnonymiseKeepsProductAndVersion(t *testing.T) {
 	for _, name := range []string{"box7", "QM1", "10.1.2.3", "10.1.2.4", "from 9.4.5.0"} {
 		if strings.Contains(text, name) {
 			t.Errorf("%s is still in\n%s", name, text)
+		}
+	}
+}
+
+func TestAnonymiseKeepsKindsOfHistory(t *testing.T) {
+	for _, kind := range []string{
+		agentstate.LineageKind, agentstate.RevertedKind, agentstate.HeldKind, agentstate.HeldLostKind, agentstate.DamagedKind,
+		agentstate.ReadFailureKind, agentstate.ReadFailureOverKind, agentstate.MessageKind,
+	} {
+		text := ">>> QMGR ACME1 ibmi\n>>> HISTORY ACME1: segments\nAT,KIND,LIBRARY,SEGMENT,POSITION,LINEAGE\n2026-05-28T02:00:00Z," + kind + ",,,,\n"
+		parsed, err := Parse("history.mqt", strings.NewReader(text), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if body := string(findBlock(t, mustAnonymise(t, parsed), mq.History, "").body); !strings.Contains(body, ","+kind+",") {
+			t.Errorf("%s was not kept in\n%s", kind, body)
 		}
 	}
 }

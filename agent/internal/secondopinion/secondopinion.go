@@ -58,7 +58,8 @@ type Log interface {
 // can read the copy back, and then ask again.
 var ErrNoCopy = errors.New("this run has neither written a copy of it nor read one back")
 
-// NameError is a refusal because the segment's name is First, or comes after First.
+// NameError is a refusal because the segment's name is First, or comes after First. First is empty for
+// a hold on the whole log.
 type NameError struct {
 	First  string
 	reason error

@@ -55,7 +55,7 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, jo
 	if !ok { // each run reports that
 		return c, nil
 	}
-	c.DamagedAt = newestDamage(table, c.Library)
+	c.DamagedAt = newestFailure(table, c.Library)
 	wasRead := jr.checkWaitingJournal(table, c.JournalLocation)
 	waiting := finding.Select(jr.Inventory.Findings, []finding.Subject{{Code: finding.LogFull, Object: c.Journal}})
 	c.Findings = append(c.Findings, waiting...)

@@ -39,9 +39,9 @@ func journalDamage(messageID, text string) finding.Finding {
 	return finding.New(finding.LogError, "%s", text).About(messageID).WithSeverity(finding.Critical)
 }
 
-// newestDamage returns the time of the last message on QSYSOPR that a journal or receiver in a
+// newestFailure returns the time of the last message on QSYSOPR that a journal or receiver in a
 // library is damaged, or could not be written or attached, or "".
-func newestDamage(table *mq.Table, library string) string {
+func newestFailure(table *mq.Table, library string) string {
 	messages, _ := filterMessages(table, "QSYS", "QSYSOPR", attachFailedMessage, writeFailedInquiry, writeFailedMessage,
 		journalDamageMessage, receiverDamageMessage, partialDamageMessage) // each run reports an error
 	for _, m := range slices.Backward(messages) {

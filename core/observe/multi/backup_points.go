@@ -51,7 +51,7 @@ func (r *logReader) locateBackupPoints() {
 // compared with that instead, and may itself have been restored from it.
 func (r *logReader) isRewritten(p recovery.BackupPoint, offset int) bool {
 	completed, err := time.Parse(time.RFC3339Nano, p.Position)
-	if err != nil { // a row that was written by hand, or long ago, has no position
+	if err != nil { // in a transcript, a row may have no position
 		completed = p.At
 	}
 	return r.modifiedAt(offset-1).After(completed) && !r.hasCopy(offset-1)

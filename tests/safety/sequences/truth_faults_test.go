@@ -296,14 +296,21 @@ func (s *truthSite) repair() {
 	if !isRestored { // its alarm asks for a restore that succeeds
 		s.restoreLog("--needed")
 	}
+	// If the new log has caught up between two runs, only its content shows the restore. mqhk compares that
+	// before the next action, so it rightly reports the restore only now; see docs/limits.md.
+	if s.hasFault("restore") && !s.hasReportedRestore && s.ask("--apply").hasFinding("recovery-point-went-back") {
+		s.counts["restores that were noticed late"]++
+		s.followStepsAfterRestore()
+	}
 }
 
 // followStepsAfterRestore takes the steps of "After you have restored the log" in docs/guides/backups.md.
-// The restore has brought back an older mqhk.json, so an instance may lack a hold or note of the other.
 func (s *truthSite) followStepsAfterRestore() {
-	s.ask()
+	// The restore has brought back an older mqhk.json, so this instance may lack a hold of the other. It
+	// then rightly deletes nothing, and its finding says to add the hold here, and to lift it there.
+	lacksHold := s.ask().hasFinding("log-not-identified")
 	for _, hold := range s.listEntries("hold") {
-		if hold.Target != s.label && hold.Reason == "case" {
+		if lacksHold && hold.Target != s.label && hold.Reason == "case" {
 			s.must(s.mqhk(local, "hold", s.label, "--reason", hold.Reason))
 			s.must(s.mqhk(local, "hold", "lift", fmt.Sprint(hold.ID)))
 		}
@@ -317,7 +324,7 @@ func (s *truthSite) followStepsAfterRestore() {
 	if s.backups[i].isDiscarded {
 		s.backups = slices.Delete(s.backups, i, i+1)
 	} else {
-		s.mqhk(local, "note", "data-backup", s.label, "--segment", notes[0].Segment)
+		s.must(s.mqhk(local, "note", "data-backup", s.label, "--segment", notes[0].Segment))
 	}
 	for _, note := range notes {
 		s.mqhk(local, "note", "end", note.Target, fmt.Sprint(note.ID)) // it may have ended with that of the other instance

@@ -160,17 +160,18 @@ type truthSite struct {
 	label  string // of its target, or of the target of its active instance
 	rand   *rand.Rand
 
-	backups           []dataBackup // oldest first
-	lastRun           time.Time
-	promisedSince     time.Time  // the date of usable backups at that run, or zero
-	doubtsNote        bool       // that run has warned that the noted backup may belong to a discarded log
-	needsLargerDisk   bool       // that run has warned that the oldest backups need one
-	units             []string   // the numbers of the units of work that were opened
-	injected          [][]string // each fault with its arguments
-	hasFailedRecovery bool       // the operator's own recovery has failed, even after a restore
-	wasSeenActive     bool       // a run has found the queue manager running since the last failover
-	isPassiveLost     bool       // the instance that is not active does not answer
-	wrong             []string   // the wrong answers
+	backups            []dataBackup // oldest first
+	lastRun            time.Time
+	promisedSince      time.Time  // the date of usable backups at that run, or zero
+	doubtsNote         bool       // that run has warned that the noted backup may belong to a discarded log
+	needsLargerDisk    bool       // that run has warned that the oldest backups need one
+	units              []string   // the numbers of the units of work that were opened
+	injected           [][]string // each fault with its arguments
+	hasFailedRecovery  bool       // the operator's own recovery has failed, even after a restore
+	hasReportedRestore bool       // a run has found that the log has gone back
+	wasSeenActive      bool       // a run has found the queue manager running since the last failover
+	isPassiveLost      bool       // the instance that is not active does not answer
+	wrong              []string   // the wrong answers
 }
 
 type dataBackup struct {
@@ -368,6 +369,7 @@ func (s *truthSite) ask(flags ...string) answer {
 		s.backups[i].wasPromised = isStillPromised || isUsable(b, s.promisedSince)
 	}
 	s.trace = append(s.trace, fmt.Sprintf("# %s at %s; usable since %s", a.Recoverable, s.clock().Format(simTime), s.promisedSince.Format(simTime)))
+	s.hasReportedRestore = s.hasReportedRestore || a.hasFinding("recovery-point-went-back")
 	s.doubtsNote = a.hasFinding("note-position-unknown")
 	s.needsLargerDisk = false
 	for _, f := range a.Findings {
