@@ -178,7 +178,7 @@ func (m *Manager) Attached() *Receiver {
 const allocationStep = 64 << 10
 
 func (r *Receiver) update(h wal.Header) {
-	r.Entries = h.Records
+	r.Entries = max(h.Records, 1) // the system begins each receiver with an entry of its own (J PR)
 	r.Size = wal.HeaderSize + (h.Used()/allocationStep+1)*allocationStep
 }
 
