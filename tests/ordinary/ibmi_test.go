@@ -161,7 +161,8 @@ func (s *ibmiSite) drawWork(r *rand.Rand) {
 	for range r.IntN(min(s.connections, 20)) {
 		s.units = append(s.units, s.now.Add(-between(r, time.Second, 5*time.Second)))
 	}
-	if batch := s.entryAt(s.now.Add(-between(r, 10*time.Minute, 3*time.Hour))); chance(r, 25) && s.holder(batch) > s.holder(s.media) {
+	age := min(between(r, 10*time.Minute, 3*time.Hour), s.now.Sub(s.media)) // the receivers may not reach further back
+	if batch := s.entryAt(s.now.Add(-age)); chance(r, 25) && s.holder(batch) > s.holder(s.media) {
 		s.units = append(s.units, batch)
 		s.restart = slices.MinFunc([]time.Time{s.restart, batch}, time.Time.Compare)
 	}
@@ -240,12 +241,16 @@ func (s *ibmiSite) site() site {
 			firstNeeded = 0
 		}
 	}
+	isRemoteBehind := slices.ContainsFunc(s.remotes, func(r ibmiRemote) bool { return r.lag > 0 })
 	for i := 0; i < firstNeeded && (!s.waitsForSave || s.isSavedCompletely(i)); i++ {
 		// If the save and the detach are both in the repeated hour, their times do not show that
 		// the save is complete. The receiver may then wait for the next save, and so do newer ones.
 		firstSave, _ := readings(s.lastSave.Truncate(time.Second))
 		_, lastDetach := readings(s.receivers[i+1].attach)
-		if s.waitsForSave && !firstSave.After(lastDetach) || result.optional != nil {
+		// The same holds for the last ten minutes, which an asynchronous remote journal may lack.
+		firstNow, _ := readings(s.now)
+		mayBeUnsent := isRemoteBehind && lastDetach.After(firstNow.Add(-10*time.Minute))
+		if s.waitsForSave && !firstSave.After(lastDetach) || mayBeUnsent || result.optional != nil {
 			result.optional = append(result.optional, s.name(i))
 		} else {
 			result.unneeded = append(result.unneeded, s.name(i))

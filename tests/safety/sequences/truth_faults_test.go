@@ -296,9 +296,10 @@ func (s *truthSite) repair() {
 	if !isRestored { // its alarm asks for a restore that succeeds
 		s.restoreLog("--needed")
 	}
-	// If the new log has caught up between two runs, only its content shows the restore. mqhk compares that
-	// before the next action, so it rightly reports the restore only now; see docs/limits.md.
-	if s.hasFault("restore") && !s.hasReportedRestore && s.ask("--apply").hasFinding("recovery-point-went-back") {
+	// If the new log has caught up between two applies, only its content shows the restore. A dry run in between
+	// records nothing, because it may have reached a replica. mqhk compares the content before the next
+	// action, so it rightly records the restore only now; see docs/limits.md.
+	if s.hasFault("restore") && !s.hasRecordedRestore && s.ask("--apply").hasFinding("recovery-point-went-back") {
 		s.counts["restores that were noticed late"]++
 		s.followStepsAfterRestore()
 	}

@@ -168,7 +168,7 @@ type truthSite struct {
 	units              []string   // the numbers of the units of work that were opened
 	injected           [][]string // each fault with its arguments
 	hasFailedRecovery  bool       // the operator's own recovery has failed, even after a restore
-	hasReportedRestore bool       // a run has found that the log has gone back
+	hasRecordedRestore bool       // an apply has found that the log has gone back
 	wasSeenActive      bool       // a run has found the queue manager running since the last failover
 	isPassiveLost      bool       // the instance that is not active does not answer
 	wrong              []string   // the wrong answers
@@ -369,7 +369,7 @@ func (s *truthSite) ask(flags ...string) answer {
 		s.backups[i].wasPromised = isStillPromised || isUsable(b, s.promisedSince)
 	}
 	s.trace = append(s.trace, fmt.Sprintf("# %s at %s; usable since %s", a.Recoverable, s.clock().Format(simTime), s.promisedSince.Format(simTime)))
-	s.hasReportedRestore = s.hasReportedRestore || a.hasFinding("recovery-point-went-back")
+	s.hasRecordedRestore = s.hasRecordedRestore || slices.Contains(flags, "--apply") && a.hasFinding("recovery-point-went-back")
 	s.doubtsNote = a.hasFinding("note-position-unknown")
 	s.needsLargerDisk = false
 	for _, f := range a.Findings {
