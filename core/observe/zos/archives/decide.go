@@ -82,6 +82,10 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) r
 			case f.Logs[logIndex].unconfigured:
 				manager.Verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.MemberMismatch),
 					Explanation: `not needed for recovery; its member is missing from "members"`}
+			case isSpare(manager.Verdicts, f.Logs[logIndex].DataSets[i].OtherCopy):
+				// An odd number of active logs can make the count end between the copies of an archive log.
+				// Both stay, or each new log could change which copy a run deletes; see [Facts.chooseCopy].
+				manager.Verdicts[i] = manager.Verdicts[f.Logs[logIndex].DataSets[i].OtherCopy]
 			default:
 				manager.Verdicts[i] = f.Logs[logIndex].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
@@ -97,6 +101,11 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) r
 	}
 	decision.Rule = rule
 	return decision
+}
+
+// isSpare reports whether the rule's Margin or KeepNewest keeps data set i, which may be -1.
+func isSpare(verdicts []recovery.Verdict, i int) bool {
+	return i >= 0 && (verdicts[i].Reason == "margin" || verdicts[i].Reason == "keep-newest")
 }
 
 // checkMaxPercent returns a finding if more than maxPercent of the data sets are eligible

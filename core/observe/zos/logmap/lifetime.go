@@ -86,7 +86,8 @@ func (m *Map) ArchiveExpires(log *bsds.Log) (time.Time, bool) {
 // entry in the BSDS has that time, unless CSQJU003 may have added the entry for an older data set.
 func (m *Map) earliestOffload(log *bsds.Log) time.Time {
 	const longestJob = time.Hour
-	if log.Created.After(log.EndTime) && log.Created.After(m.BSDS.Utility.Add(longestJob)) {
+	// Created is a local time, as the expiration date is. West of Greenwich it can be a day before EndTime, which is UTC.
+	if !log.Created.IsZero() && (log.Created.Before(log.EndTime) || log.Created.After(m.BSDS.Utility.Add(longestJob))) {
 		return log.Created
 	}
 	return log.EndTime

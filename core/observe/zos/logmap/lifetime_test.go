@@ -17,6 +17,7 @@ func TestExpirationOfUncataloguedTape(t *testing.T) {
 		wantDay          int
 	}{
 		"prompt offload":              {created: march(1), wantDay: 8},
+		"local date before UTC's":     {created: march(1).Add(-11 * time.Hour), wantDay: 7},
 		"no date of the entry":        {wantDay: 8},
 		"late offload":                {created: march(5), wantDay: 12},
 		"late offload after CSQJU003": {created: march(5), utility: march(4), wantDay: 12},
