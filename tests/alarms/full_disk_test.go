@@ -358,7 +358,13 @@ func (c fullDiskCase) takeOption(s diskSite, need string) (option string, wasRef
 	// The table rounds the size, and MQ's error log shares the disk.
 	const tolerance = 64 << 10
 	row := regexp.MustCompile(`(?m)^ +` + match[1] + `\. \S+ +\S+ +([\d.]+ \w+) `).FindStringSubmatch(plan)
-	if gain := s.statusOfQM1().LogSpace.Free - before.Free; gain < s.parseSize(row[1])-tolerance {
+	promised := s.parseSize(row[1])
+	// An apply records due images once they fit beside the reserve. With an open unit they free nothing. Where only
+	// their upper bound is known, an option does not count them, or it would give up more backups than necessary.
+	if c.Platform == "ibmi" && c.Unit >= 0 {
+		promised = min(promised, s.parseSize(need))
+	}
+	if gain := s.statusOfQM1().LogSpace.Free - before.Free; gain < promised-tolerance {
 		s.Errorf("the disk has gained %d KiB, but the option promised %s", gain>>10, row[1])
 	}
 	return option, false

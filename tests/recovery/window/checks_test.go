@@ -60,6 +60,7 @@ func (s *site) apply() time.Time {
 	task := report.Targets[0]
 	s.note("# at %s: logs %+v, window %+v", r.started.Format(time.RFC3339), r.logs, task.Recovery.Window)
 	s.checkFindings(task.Findings)
+	s.hasOtherLedger = false
 	isFirstRun := func(f finding.Finding) bool { return f.Code == finding.FirstRun }
 	if !slices.ContainsFunc(task.Findings, isFirstRun) { // which skips its actions
 		s.check(runErr)
@@ -73,6 +74,9 @@ func (s *site) checkFindings(findings []finding.Finding) {
 			continue
 		}
 		s.note("# %s %s: %s", f.Severity, f.Code, f.Message)
+		if f.Code == finding.CopyMarked && s.hasOtherLedger { // it does not know where the window begins, so it rightly keeps more
+			continue
+		}
 		if f.Code == finding.SegmentMissing || f.Code == finding.SegmentAtRisk || strings.Contains(f.Message, "window") {
 			s.t.Fatalf("false alarm: %s: %s", f.Code, f.Message)
 		}

@@ -112,6 +112,7 @@ type site struct {
 
 	host, otherHost string
 	alwaysNameStore bool // see forgetStore
+	hasOtherLedger  bool // than at the last run
 }
 
 func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {

@@ -222,6 +222,7 @@ func (s *site) loseLedger() {
 // mqhk then reads the store only if a task names it (docs/reference/unreadable-stores.md), so
 // the operator names it from now on.
 func (s *site) forgetStore() {
+	s.hasOtherLedger = true
 	if len(s.storedSegments()) > 0 {
 		s.alwaysNameStore = true
 		s.setPolicy(s.policy)

@@ -243,6 +243,7 @@ func (s *truthSite) discardUnseenBackups(restoredDir string) {
 	for later := i + 1; later < len(s.backups); later++ {
 		s.backups[later].isDiscarded = true
 	}
+	s.runBeforeRestore = s.lastRun
 	if s.backups[i].started.After(s.lastRun) {
 		s.backups = s.backups[:i+1]
 	}

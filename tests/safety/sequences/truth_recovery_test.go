@@ -64,6 +64,11 @@ type recovery struct {
 // that contains a damaged object. The last backup before the window stands in for the former.
 func (s *truthSite) hasLogOfAnyBackup() bool {
 	begin := s.clock().Add(-truthWindow)
+	// A restore rewrites the files by which mqhk recognises the points that it has recorded. It then cannot
+	// show that the window has moved since the last run before, and rightly answers for the backups of that run.
+	if !s.runBeforeRestore.IsZero() && !s.hasRecordedRestore {
+		begin = s.runBeforeRestore.Add(-truthWindow)
+	}
 	var oldest *dataBackup
 	for _, b := range s.backups {
 		if b.isNoted || b.wasPromised && (oldest == nil || b.started.Before(begin)) {

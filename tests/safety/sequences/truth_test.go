@@ -162,6 +162,7 @@ type truthSite struct {
 
 	backups            []dataBackup // oldest first
 	lastRun            time.Time
+	runBeforeRestore   time.Time  // the last run before the log was restored, or zero
 	promisedSince      time.Time  // the date of usable backups at that run, or zero
 	doubtsNote         bool       // that run has warned that the noted backup may belong to a discarded log
 	needsLargerDisk    bool       // that run has warned that the oldest backups need one
