@@ -204,3 +204,19 @@ func TestLimits(t *testing.T) {
 		t.Errorf("min_age without a history: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 }
+
+// With a single active log, the number of data sets is odd. keep_newest still frees as many in each copy.
+func TestKeepNewestKeepsBothCopies(t *testing.T) {
+	g := healthyGroup(t)
+	for _, m := range g.Members {
+		m.BSDS.Active[1] = nil
+	}
+	count := func(logCopy int64) int {
+		request := newGroupRequest(t, recovery.Conservative, map[string]any{deleteCopySetting: logCopy})
+		request.Retention.KeepNewest = 20
+		return len(strings.Fields(plantest.ArchiveLogs(planGroup(t, g, request))))
+	}
+	if first, second := count(1), count(2); first != second || first == 0 {
+		t.Errorf("a run deletes %d data sets of copy 1, but %d of copy 2", first, second)
+	}
+}
