@@ -44,10 +44,11 @@ func (e *RejectedError) Error() string {
 	return fmt.Sprintf("saved plan rejected (%s): %s: %s", e.Reason, e.Task, e.Explanation)
 }
 
-const (
-	MaxAge       = 24 * time.Hour // how long a plan may wait for approval
-	maxClockSkew = time.Minute    // how far this host's clock may lag the planning host's
-)
+// MaxAge is how long a plan may wait for approval.
+const MaxAge = 24 * time.Hour
+
+// maxClockSkew is how far this host's clock may lag the planning host's.
+const maxClockSkew = time.Minute
 
 // State is the current state that a saved plan is checked against.
 type State struct {
