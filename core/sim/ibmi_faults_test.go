@@ -160,6 +160,7 @@ func TestIBMiFaults(t *testing.T) {
 		}}},
 		// 2147483136 is the journal's maximum sequence number.
 		"sequence": {{[]string{"2147483136"}, func(f *ibmiFixture) {
+			_ = f.put(1) // the first entry of the receiver takes no new number
 			_ = f.put(1) // the last number may still be free
 			var escape *ibmisim.Error
 			if err := f.put(1); !errors.As(err, &escape) || escape.ID != "CPA7090" {

@@ -178,7 +178,9 @@ func (m *Manager) Attached() *Receiver {
 const allocationStep = 64 << 10
 
 func (r *Receiver) update(h wal.Header) {
-	r.Entries = max(h.Records, 1) // the system begins each receiver with an entry of its own (J PR)
+	// The system begins each receiver with an entry of its own (J PR), so none is empty. Here MQ's
+	// first entry takes the number of that one.
+	r.Entries = max(h.Records, 1)
 	r.Size = wal.HeaderSize + (h.Used()/allocationStep+1)*allocationStep
 }
 
