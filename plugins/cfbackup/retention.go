@@ -67,13 +67,13 @@ func (pl *planner) reusesActiveLogsWithin(m *zos.Member, period time.Duration) b
 // checkBSDSCapacity reports a member on which the backups, repeated at every interval, would push
 // the log of its page set backups out of the BSDS. It counts every structure of the member, whether
 // or not its backup is due. It uses their size, because the archive rate shows this only afterwards.
-// Only a backup shows that size: a structure also holds messages that are not persistent, and the
-// members also log work on other queues.
+// That is the size of the last backup, or before the first one the content of the structure. The log
+// of other members says nothing about it, because they also log work on other queues.
 func (pl *planner) checkBSDSCapacity(m *zos.Member) (finding.Finding, bool) {
 	var bytes float64
 	for _, plan := range pl.structures {
 		// If the reply about the last backup was not understood, the size is only an upper bound.
-		hasEstimate := plan.Backup.Taken() && (plan.decision == backUp || !pl.readiness[plan.Name].isExplained)
+		hasEstimate := plan.decision == backUp || !pl.readiness[plan.Name].isExplained
 		if plan.decision.needsBackups() && hasEstimate && cmp.Or(plan.member.name, pl.target.Backup) == m.Name {
 			bytes += float64(plan.size.Value)
 		}
