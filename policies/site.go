@@ -103,8 +103,8 @@ func (r *reader) checkLabels() {
 
 func (r *reader) readManager(b *block) {
 	t := Target{
-		Target: mq.Target{Name: b.labels[0], Platform: mq.Platform(b.text("platform")), Library: b.text("library")},
-		At:     b.labelsAt[0],
+		Name: b.labels[0], Platform: mq.Platform(b.text("platform")), Library: b.text("library"),
+		At: b.labelsAt[0],
 	}
 	name := t.Name
 	at := t.At
@@ -144,8 +144,8 @@ func (r *reader) readManager(b *block) {
 
 func (r *reader) readGroup(b *block) {
 	t := Target{
-		Target: mq.Target{Name: b.labels[0], Platform: mq.ZOS, Group: true, Members: b.list("members"), Backup: b.text("backup_queue_manager")},
-		At:     b.labelsAt[0],
+		Name: b.labels[0], Platform: mq.ZOS, Group: true, Members: b.list("members"), Backup: b.text("backup_queue_manager"),
+		At: b.labelsAt[0],
 	}
 	if !zosName.MatchString(t.Name) {
 		r.diags.add(t.At, "invalid sharing group name", "%q: a group name must have 1 to 4 characters A-Z, 0-9, $, #, @ and not begin with a digit", t.Name)

@@ -16,12 +16,15 @@ jobs:
     # .ci/run installs Debian packages as root. The tests mount small file systems, keep
     # their files in /dev/shm, and need an init process that reaps orphans.
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /dev/shm:rw,exec,size=8g
     steps:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6 # for the tests with Zowe CLI
+        with:
+          node-version: "26"
       - uses: actions/cache@v5
         with:
           key: ci-${{ hashFiles('**/go.sum', '.ci/steps') }}
@@ -45,7 +48,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: go test ./...
       - run: go test -timeout 30m ./tests/... -run TestScripts
         env:

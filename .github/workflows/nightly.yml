@@ -47,7 +47,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 350
     container: # as in ci.yml
-      image: golang:1.26-bookworm
+      image: golang:1.27-bookworm
       options: --privileged --init --tmpfs /dev/shm:rw,exec,size=8g
     env:
       MQHK_SEED: ${{ inputs.seed || github.run_id }}
@@ -56,6 +56,9 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
+      - uses: actions/setup-node@v6 # for the tests with Zowe CLI
+        with:
+          node-version: "26"
       - uses: actions/cache/restore@v5
         with:
           key: ci-${{ hashFiles('**/go.sum', '.ci/steps') }}

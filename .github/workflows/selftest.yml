@@ -34,7 +34,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version: "1.26"
+          go-version: "1.27"
       - run: go install ./cmd/mqhk
       # The anonymiser replaces the container's name wherever it occurs, so MQ's replies must not contain it.
       - name: Start IBM MQ

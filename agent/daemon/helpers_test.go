@@ -294,5 +294,5 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 
 // usedDisk returns a disk that is so many percent full.
 func usedDisk(role disk.Role, percent int) disk.Disk {
-	return disk.Disk{Space: disk.Space{Size: 100, Free: int64(100 - percent)}}.As(role)
+	return disk.Disk{Size: 100, Free: int64(100 - percent)}.As(role)
 }

@@ -73,7 +73,7 @@ func TestLoadHistory(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		task := Task{Policy: policies.Policy{Name: "p", Tasks: []policies.Task{{Name: "t"}}}, Entry: schedule.Entry{Schedule: sched}}
+		task := Task{Policy: policies.Policy{Name: "p", Tasks: []policies.Task{{Name: "t"}}}, Schedule: sched}
 		task.Targets = append(task.Targets, orders, orders)
 		task.Targets[1].Name = "STOCK"
 		if last, err := task.loadHistory(t.Context(), test.rows, at(4, 0)); err != nil || !last.Equal(test.wantLast) {

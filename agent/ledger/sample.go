@@ -81,7 +81,7 @@ func samplesOf(t record.Target) map[series]int64 {
 }
 
 func trendSeries(name, object string) series {
-	return series{metric: metric{kind: trendPrefix + name, peak: true}, library: object}
+	return series{kind: trendPrefix + name, peak: true, library: object}
 }
 
 // recordSamples stores the samples in a record and deletes expired ones.

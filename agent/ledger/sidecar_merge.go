@@ -269,7 +269,7 @@ func (m *merger) findSuperseded(before map[string]Note) {
 		last := after[site]
 		state := m.known[old.Key]
 		if last.Key != old.Key && state != nil && !state.isAdopted && !state.isSuperseded {
-			m.ended = append(m.ended, EndedEntry{Ending: Ending{By: last.By, At: last.At}, ID: old.ID, Kind: kindNote, Text: site, IsSuperseded: true})
+			m.ended = append(m.ended, EndedEntry{By: last.By, At: last.At, ID: old.ID, Kind: kindNote, Text: site, IsSuperseded: true})
 		}
 	}
 }

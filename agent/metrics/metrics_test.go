@@ -122,7 +122,7 @@ func (s fixedSource) Status(context.Context) fleet.Status { return fleet.Status(
 func (fixedSource) Version() string                       { return "" }
 
 func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
-	effect := fleet.Finding{Target: "QSG1", Finding: finding.Finding{Code: finding.BackupLate, Severity: finding.Critical}}
+	effect := fleet.Finding{Target: "QSG1", Code: finding.BackupLate, Severity: finding.Critical}
 	synctest.Test(t, func(t *testing.T) {
 		task := fleet.Task{Name: "b", Measurements: fleet.Measurements{
 			LogSpace: &disk.Space{Size: 1000},
@@ -134,7 +134,7 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 		}}
 		expectLines(t, scrape(t, fixedSource{Targets: []*fleet.Target{
 			{Name: "QM1", State: "critical", OtherHost: true},
-			{Name: "QM2", Disks: disk.List{{Roles: []disk.Role{disk.Errors, disk.Trace}, Space: disk.Space{Size: 9, Free: 2}}}},
+			{Name: "QM2", Disks: disk.List{{Roles: []disk.Role{disk.Errors, disk.Trace}, Size: 9, Free: 2}}},
 			{Name: "QSG1", State: "critical", Findings: []fleet.Finding{{Related: []fleet.Finding{effect, effect}}}, Tasks: []fleet.Task{{Name: "a"}, task}},
 		}}),
 			`mqhk_targets{state="critical"} 1`,

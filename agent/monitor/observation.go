@@ -244,7 +244,7 @@ func Restored(segments []string, isAll bool) []Check {
 
 // AlarmFinding returns the finding that an operation outside a run has left in the ledger.
 func AlarmFinding(a ledger.Alarm) OpenFinding {
-	f := Found{Finding: finding.Finding{Code: a.Code, Object: a.Object, Severity: finding.Critical}}
+	f := Found{Code: a.Code, Object: a.Object, Severity: finding.Critical}
 	f.Message = fmt.Sprintf("%s failed at %s: %s", a.Command, FormatTime(a.At), a.Error)
 	ending := "this operation succeeds"
 	switch a.Command {

@@ -166,7 +166,7 @@ func TestWatchEndsWhatItHasChecked(t *testing.T) {
 		"no disk":        {evidence(noDisk), about(finding.DiskFilling, ""), false},
 		"not looked for": {evidence(), about(finding.SegmentMissing, "/log"), false},
 	} {
-		old := monitor.OpenFinding{Found: monitor.Found{Finding: test.reported}}
+		old := monitor.OpenFinding{Finding: test.reported}
 		if got := test.evidence.WatchObservation().Ends(old); got != test.want {
 			t.Errorf("%s: got %t", name, got)
 		}
@@ -221,5 +221,5 @@ func TestOneAnswerForEveryFinding(t *testing.T) {
 
 // usedDisk returns a disk that is so many percent full.
 func usedDisk(role disk.Role, percent int) disk.Disk {
-	return disk.Disk{Space: disk.Space{Size: 100, Free: int64(100 - percent)}}.As(role)
+	return disk.Disk{Size: 100, Free: int64(100 - percent)}.As(role)
 }

@@ -182,7 +182,7 @@ func TestReload(t *testing.T) {
 func TestManyWarningsHideNone(t *testing.T) {
 	var events []Event
 	for _, code := range []string{"a", "b", "c", "d", "e", string(finding.DiskFilling)} {
-		events = append(events, newEvent(fleet.Finding{Target: "QM1", Finding: finding.Finding{Code: finding.Code(code), Severity: finding.Warning}}))
+		events = append(events, newEvent(fleet.Finding{Target: "QM1", Code: finding.Code(code), Severity: finding.Warning}))
 	}
 	events[len(events)-1].Target = "QM2" // sorts last
 	wantText(t, newMessage(typeSummary, policies.Channel{}, "", events, "").Text, "WARNING: 2 more on QM1, QM2\n  Findings: e, disk-filling")
@@ -298,7 +298,7 @@ func (d *fakeDaemon) show(change func(*fleet.Status), findings ...fleet.Finding)
 }
 
 func reported(task string, code finding.Code, object string) fleet.Finding {
-	return fleet.Finding{Target: "QM1", Task: task, Finding: finding.Finding{Code: code, Object: object, Severity: finding.Critical, Message: task + object}}
+	return fleet.Finding{Target: "QM1", Task: task, Code: code, Object: object, Severity: finding.Critical, Message: task + object}
 }
 
 func TestOnlyEvidenceResolves(t *testing.T) {

@@ -173,8 +173,8 @@ func corrupt(v reflect.Value, replace func(string) string) {
 			corrupt(v.Elem(), replace)
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			corrupt(v.Field(i), replace)
+		for _, field := range v.Fields() {
+			corrupt(field, replace)
 		}
 	case reflect.Slice:
 		for i := range v.Len() {

@@ -329,7 +329,7 @@ func (wr *scriptWriter) writeComment(text string) {
 	if wr.syntax == idcamsComment { // if IDCAMS does not see its end, the step fails
 		width = jclWidth - len(idcamsComment.open+" ."+idcamsComment.close)
 	}
-	for _, l := range strings.Split(wrapText(Printable(text), width), "\n") {
+	for l := range strings.SplitSeq(wrapText(Printable(text), width), "\n") {
 		wr.out.WriteString(wr.syntax.open + sanitizeComment(l) + wr.syntax.close + "\n")
 	}
 }

@@ -15,7 +15,7 @@ import (
 // comments. These lines are the commands that the jobs would run; see script_jcl.go.
 func inStreamData(text string) []string {
 	var list []string
-	for _, l := range strings.Split(text, "\n") {
+	for l := range strings.SplitSeq(text, "\n") {
 		if l != "" && !strings.HasPrefix(l, "//") && !strings.HasPrefix(l, "*") && !strings.HasPrefix(l, " /*") && l != "/*" {
 			list = append(list, l)
 		}
@@ -30,7 +30,7 @@ func countJobs(text string) int { return strings.Count(text, " JOB (") }
 func TestJCLWellFormed(t *testing.T) {
 	text := renderScript(load(t, "script-group"), testBanner)
 	inData := false
-	for _, l := range strings.Split(strings.TrimSuffix(text, "\n"), "\n") {
+	for l := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
 		if len(l) > jclWidth || l == "" || l != Printable(l) {
 			t.Errorf("line is empty, too long or not ASCII (%d columns): %q", len(l), l)
 		}

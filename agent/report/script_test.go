@@ -37,7 +37,7 @@ func hostileRecord(t *rapid.T) record.Record {
 // commandLines returns the lines of a CL script that are not comments.
 func commandLines(text string) []string {
 	var result []string
-	for _, l := range strings.Split(text, "\n") {
+	for l := range strings.SplitSeq(text, "\n") {
 		if l != "" && !strings.HasPrefix(l, "/*") {
 			result = append(result, l)
 		}
@@ -176,7 +176,7 @@ func TestFoldCL(t *testing.T) {
 	text := "SAVOBJ OBJ(AMQA000001 AMQA000002) LIB(QMORDERS) DEV(*SAVF) OBJTYPE(*JRNRCV) SAVF(MQHK/AMQA000001) TEXT('it''s  (one') CLEAR(*ALL)"
 	folded := foldCL(text)
 	joined := ""
-	for _, l := range strings.Split(folded, "\n") {
+	for l := range strings.SplitSeq(folded, "\n") {
 		if len(l) > clWidth+1 {
 			t.Errorf("line is too long (%d columns): %q", len(l), l)
 		}
@@ -196,7 +196,7 @@ func FuzzCommentAndFold(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string) {
 		s := scriptWriter{syntax: blockComment}
 		s.writeComment(text)
-		for _, l := range strings.Split(strings.TrimSuffix(s.out.String(), "\n"), "\n") {
+		for l := range strings.SplitSeq(strings.TrimSuffix(s.out.String(), "\n"), "\n") {
 			if !strings.HasPrefix(l, "/* ") || strings.Index(l, "*/") != len(l)-2 || strings.Count(l, "/*") != 1 {
 				t.Fatalf("malformed comment %q", l)
 			}
@@ -221,7 +221,7 @@ func TestUntrustedTextCannotInject(t *testing.T) {
 // target's only action, and that a blocked plan has no commands.
 func checkScript(t *rapid.T, text string, target record.Target) {
 	commandCount := 0
-	for _, l := range strings.Split(text, "\n") {
+	for l := range strings.SplitSeq(text, "\n") {
 		switch {
 		case l == "", strings.HasPrefix(l, "# "), strings.HasPrefix(l, "* "):
 		case strings.HasPrefix(l, "/* ") && strings.HasSuffix(l, " */") && strings.Count(l, "*/") == 1 && strings.Count(l, "/*") == 1:

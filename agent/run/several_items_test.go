@@ -251,7 +251,7 @@ func TestEachDependencyCounts(t *testing.T) {
 				Inventory: recovery.Inventory{Ordered: true, Segments: []recovery.Segment{{ID: recovery.SegmentID{Name: "older"}}, {ID: segment}}},
 				Verdicts:  []recovery.Verdict{{Kind: recovery.ArchiveDelete}, {Kind: recovery.Delete}},
 			}}
-			r := runner{Options: Options{Env: operation.Env{Stores: map[string]connect.Store{"": {Kind: storecheck.ExternalKind}}}}}
+			r := runner{Stores: map[string]connect.Store{"": {Kind: storecheck.ExternalKind}}}
 			r.storeChecker(testJob()).RetainUncopied(p)
 		},
 	} {
@@ -278,7 +278,7 @@ func TestSavedPlanOfSeveralTargetsAndMembers(t *testing.T) {
 			saved.Tasks = append(saved.Tasks, *task)
 		}
 	}
-	r := newRunner(Options{Request: Request{SavedPlan: &saved}})
+	r := newRunner(Options{SavedPlan: &saved})
 	selected, err := r.selectSavedJobs(jobs)
 	if len(selected) != 2 {
 		t.Fatalf("%d jobs, %v", len(selected), err)
@@ -384,7 +384,7 @@ func TestEachStepOfSavedPlanMustFit(t *testing.T) {
 }
 
 func TestEachUsedStoreIsRecorded(t *testing.T) {
-	r := runner{Options: Options{Config: Config{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}}}
+	r := runner{StoreAccess: []record.Store{{Name: "a"}, {Name: "b"}, {Name: "c"}}}
 	snap := snapshotOf(recovery.Inventory{}, recovery.Inventory{Copies: []recovery.Copy{{Store: "b"}, {Store: "c"}}})
 	if got := r.storesOf(testJob(), snap, guard.Result{}); len(got) != 2 {
 		t.Errorf("got %v", got)

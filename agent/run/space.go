@@ -158,7 +158,7 @@ func imagesNeedNewerLog(j job, plan sdk.Plan) string {
 		return ""
 	}
 	step := plan.Space.Decision.Images
-	images := space.Images{Estimate: space.Estimate{Bytes: step.Writes, IsMeasured: plan.Space.Images.Measured != nil}}
+	images := space.Images{Bytes: step.Writes, IsMeasured: plan.Space.Images.Measured != nil}
 	approved := j.saved.Totals.Afterwards.BytesFreed
 	if step.Verdict != space.Now || step.Frees <= approved || images.MakeRoom(approved) || plan.Space.Disk.FitsBesideReserve(step.Writes) {
 		return ""

@@ -19,7 +19,7 @@ import (
 // Unix seconds.
 func newEntry(segment, incarnation, opened string, createdUnix int) Copy {
 	return Copy{
-		Manifest: store.Manifest{QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Created: time.Unix(int64(createdUnix), 0).UTC()},
+		QueueManager: "QM1", Segment: segment, Incarnation: incarnation, Opened: opened, Closed: opened, Created: time.Unix(int64(createdUnix), 0).UTC(),
 	}
 }
 

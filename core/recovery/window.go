@@ -74,7 +74,7 @@ func blocksDeletion(f finding.Finding) bool { return f.BlocksDeletion }
 // lastGap returns the index of the newest segment that can be read neither on the system nor in
 // a store, or -1.
 func (d *decider) lastGap() int {
-	for i := len(d.Segments) - 1; i >= 0; i-- {
+	for i := range slices.Backward(d.Segments) {
 		if d.isGap(i) {
 			return i
 		}

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -26,7 +25,7 @@ func BenchmarkTenNights(b *testing.B) {
 		if err != nil {
 			b.Fatal(err)
 		}
-		if err := e.Add(b.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "BUSY"}}); err != nil {
+		if err := e.Add(b.Context(), sim.IBMi{Name: "BUSY"}); err != nil {
 			b.Fatal(err)
 		}
 		if err := e.SetWorkload("BUSY", p, 1); err != nil {

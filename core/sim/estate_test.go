@@ -207,7 +207,7 @@ func TestDirectoryWithoutValidEstate(t *testing.T) {
 func TestFailedResumeCrashesOneManager(t *testing.T) {
 	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		if err := e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "PAY"}}); err != nil {
+		if err := e.Add(t.Context(), sim.IBMi{Name: "PAY"}); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -242,7 +242,7 @@ func TestFailedAddLeavesNothingBehind(t *testing.T) {
 		if err != nil || len(names) != 1 {
 			t.Errorf("system directories %v, error %v; want only the first system", names, err)
 		}
-		if err := e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "PAY"}}); err != nil {
+		if err := e.Add(t.Context(), sim.IBMi{Name: "PAY"}); err != nil {
 			t.Error(err)
 		}
 	})

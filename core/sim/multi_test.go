@@ -39,7 +39,7 @@ func newMultiEstate(tb testing.TB, log multisim.LogSettings) string {
 	if err != nil {
 		tb.Fatal(err)
 	}
-	if err := e.Add(tb.Context(), sim.Multi{Spec: multisim.Spec{Name: "QM1", Log: log}}); err != nil {
+	if err := e.Add(tb.Context(), sim.Multi{Name: "QM1", Log: log}); err != nil {
 		tb.Fatal(err)
 	}
 	if err := e.Close(tb.Context()); err != nil {
@@ -259,13 +259,13 @@ func TestPowerFailureOnMultiplatforms(t *testing.T) {
 func TestTwoPlatformsInOneEstate(t *testing.T) {
 	dir := newIBMiEstate(t, ibmisim.Spec{}, "2026-03-10 06:00:00")
 	withEstate(t, dir, func(e *sim.Estate) {
-		for _, spec := range []sim.Multi{{Spec: multisim.Spec{Name: "QM1", Log: linearLog}}, {Spec: multisim.Spec{Name: "QM2", Log: linearLog}, System: "SYS2"}} {
+		for _, spec := range []sim.Multi{{Name: "QM1", Log: linearLog}, {Name: "QM2", Log: linearLog, System: "SYS2"}} {
 			if err := e.Add(t.Context(), spec); err != nil {
 				t.Fatal(err)
 			}
 		}
 		// Invalid: ORDERS exists on IBM i, SYS1 is an IBM i system, and the last name has blanks.
-		for _, spec := range []sim.Multi{{Spec: multisim.Spec{Name: "ORDERS", Log: linearLog}}, {Spec: multisim.Spec{Name: "QM3", Log: linearLog}, System: "SYS1"}, {Spec: multisim.Spec{Name: "not a name", Log: linearLog}}} {
+		for _, spec := range []sim.Multi{{Name: "ORDERS", Log: linearLog}, {Name: "QM3", Log: linearLog, System: "SYS1"}, {Name: "not a name", Log: linearLog}} {
 			if err := e.Add(t.Context(), spec); err == nil {
 				t.Errorf("%s was created on %q", spec.Name, spec.System)
 			}
@@ -331,7 +331,7 @@ func newTwoHostEstate(t *testing.T) string {
 	dir := newMultiEstate(t, linearLog)
 	withEstate(t, dir, func(e *sim.Estate) {
 		for name, system := range map[string]string{"QM2": "SYS1", "QM3": "SYS2"} {
-			if err := e.Add(t.Context(), sim.Multi{Spec: multisim.Spec{Name: name, Log: linearLog}, System: system}); err != nil {
+			if err := e.Add(t.Context(), sim.Multi{Name: name, Log: linearLog, System: system}); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -373,7 +373,7 @@ func TestUnreadableManagerStaysListed(t *testing.T) {
 	if problems := e.Problems(); len(problems) != 1 || !errors.Is(problems[0], sim.ErrUnreadable) || !strings.Contains(problems[0].Error(), "QM2") {
 		t.Errorf("problems: %v", problems)
 	}
-	if err := e.Add(t.Context(), sim.Multi{Spec: multisim.Spec{Name: "QM2", Log: linearLog}}); err == nil {
+	if err := e.Add(t.Context(), sim.Multi{Name: "QM2", Log: linearLog}); err == nil {
 		t.Error("a second QM2 was created")
 	}
 	if _, err := e.InjectFault(t.Context(), "QM2", "crash"); !errors.Is(err, sim.ErrUnreadable) {

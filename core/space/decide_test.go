@@ -86,7 +86,7 @@ func TestImageVerdicts(t *testing.T) {
 		in := Input{
 			Disk: Disk{Size: 1000, Free: 500, WarningPercent: 80, Staging: SaveFileOnDisk},
 			Images: &Images{
-				Estimate: Estimate{Bytes: 50, IsMeasured: true, Content: 40, LargestQueue: 20},
+				Bytes: 50, IsMeasured: true, Content: 40, LargestQueue: 20,
 				Removals: segments(10, false), NewLog: 110, IsDue: true,
 			},
 		}
@@ -105,7 +105,7 @@ func TestStepsAddUp(t *testing.T) {
 	got := Decide(Input{
 		Disk:     Disk{Size: 1000, Free: 20, Staging: SaveFileOnDisk},
 		Removals: removals[:4],
-		Images:   &Images{Estimate: Estimate{Bytes: 164}, Removals: removals, IsDue: true},
+		Images:   &Images{Bytes: 164, Removals: removals, IsDue: true},
 	})
 	want := Decision{
 		Delete:      Step{Verdict: Now, Segments: 1, Frees: 16},
@@ -212,7 +212,7 @@ func TestDecisionsAgainstModel(t *testing.T) {
 		for isImaged := false; ; {
 			in := Input{Disk: Disk{Size: 10000, Free: m.free, Growth: growth, WarningPercent: 80, Staging: SaveFileOnDisk}, Removals: m.log[:m.eligible]}
 			if !isImaged {
-				in.Images = &Images{Estimate: Estimate{Bytes: size, IsMeasured: true}, Removals: m.log, IsDue: true}
+				in.Images = &Images{Bytes: size, IsMeasured: true, Removals: m.log, IsDue: true}
 			}
 			d := Decide(in)
 			for _, step := range []Step{d.Archive, d.ArchiveRest, d.Images} {

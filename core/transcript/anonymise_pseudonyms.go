@@ -275,8 +275,8 @@ func (l *pseudonymTable) generate(name string, attempt uint32) string {
 			out[i] = '0' + b%10
 		}
 	}
-	if i := strings.Index(name, journalNamePart); i >= 0 && len(name) > len(journalNamePart) {
-		copy(out[len([]rune(name[:i])):], []rune(journalNamePart))
+	if before, _, ok := strings.Cut(name, journalNamePart); ok && len(name) > len(journalNamePart) {
+		copy(out[len([]rune(before)):], []rune(journalNamePart))
 	}
 	return string(out)
 }

@@ -81,7 +81,7 @@ var iniSecret = lazyregexp.New(`(?im)^([ \t#;]*(?:XA(?:Open|Close)String|Data|\w
 // newEvent returns the event for the outcome of q. It returns false if the context was
 // cancelled or expired, because that outcome says nothing about the system.
 func newEvent(q mq.Query, got mq.Response, err error) (event, bool) {
-	e := event{block: block{language: q.Language, manager: q.QueueManager, text: oneLine(q.Text)}}
+	e := event{language: q.Language, manager: q.QueueManager, text: oneLine(q.Text)}
 	var (
 		notAnswered *mq.NoResponseError
 		refused     *mq.RefusedError

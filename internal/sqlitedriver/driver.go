@@ -18,8 +18,7 @@ const JournalMode = "WAL"
 // ResultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
 // 0.
 func ResultCode(err error) int {
-	var sqliteErr *sqlite.Error
-	if errors.As(err, &sqliteErr) {
+	if sqliteErr, ok := errors.AsType[*sqlite.Error](err); ok {
 		return sqliteErr.Code()
 	}
 	return 0

@@ -39,7 +39,7 @@ func TestExample(t *testing.T) {
 
 // sameWords reports whether two space-separated lists are equal, ignoring order.
 func sameWords(a, b string) bool {
-	for _, word := range strings.Fields(a) {
+	for word := range strings.FieldsSeq(a) {
 		if !strings.Contains(" "+b+" ", " "+word+" ") {
 			return false
 		}

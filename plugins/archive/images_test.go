@@ -1,6 +1,7 @@
 package archive
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -54,9 +55,7 @@ func withoutBlock(t *testing.T, text, header string) string {
 func planWithImages(t *testing.T, text string, round int, settings map[string]any, previousResults ...sdk.Result) sdk.Plan {
 	t.Helper()
 	allSettings := map[string]any{"record_images": true}
-	for name, value := range settings {
-		allSettings[name] = value
-	}
+	maps.Copy(allSettings, settings)
 	request := plantest.Bundled[conservativePolicy]
 	request.Retention.MaxPercent = 0 // max_percent is not under test
 	request.Round, request.PreviousResults = round, previousResults

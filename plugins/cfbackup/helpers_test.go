@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"cmp"
 	"fmt"
+	"maps"
 	"os"
 	"slices"
 	"strings"
@@ -28,9 +29,7 @@ const examplePath = "../../examples/qsg1.mqt"
 // withBackupMember returns the given settings plus backup_queue_manager = "QMBK".
 func withBackupMember(otherSettings map[string]any) map[string]any {
 	settings := map[string]any{"backup_queue_manager": "QMBK"}
-	for name, value := range otherSettings {
-		settings[name] = value
-	}
+	maps.Copy(settings, otherSettings)
 	return settings
 }
 

@@ -49,7 +49,7 @@ func (s *site) files(age time.Duration, bytes int, names string) {
 }
 
 func records(id string, count int, first, last time.Duration) fdc.Probe {
-	return fdc.Probe{Header: fdc.Header{Probe: id, Time: now.Add(-first)}, Last: now.Add(-last), Records: count}
+	return fdc.Probe{Probe: id, Time: now.Add(-first), Last: now.Add(-last), Records: count}
 }
 
 func (s *site) fdc(probe string, created, changed time.Duration, bytes int) {

@@ -193,7 +193,7 @@ func TestFloodOfRecordsHidesNoProbe(t *testing.T) {
 	testrun.Integration(t)
 	var many []fdc.Probe
 	for i := range fdc.MaxProbes - 1 {
-		many = append(many, fdc.Probe{Header: fdc.Header{Probe: fmt.Sprintf("AA%06d", i)}, Records: 1})
+		many = append(many, fdc.Probe{Probe: fmt.Sprintf("AA%06d", i), Records: 1})
 	}
 	forged := fdc.FormatProbes(many)
 	modified := now.UTC().Format(time.RFC3339)
@@ -203,7 +203,7 @@ func TestFloodOfRecordsHidesNoProbe(t *testing.T) {
 		fmt.Fprintf(&probes, "AMQ0%d.0.FDC %s\n", i, forged)
 	}
 	fmt.Fprintln(&listed, "AMQ1.0.FDC 9000", modified, "mqm:mqm -rw-r-----")
-	fmt.Fprintln(&probes, "AMQ1.0.FDC", fdc.FormatProbes([]fdc.Probe{{Header: fdc.Header{Probe: "ZZ000001"}, Records: 1}}))
+	fmt.Fprintln(&probes, "AMQ1.0.FDC", fdc.FormatProbes([]fdc.Probe{{Probe: "ZZ000001", Records: 1}}))
 	if _, newProbes := outcome(planResponses(t, "", listed.String(), probes.String())); !slices.Contains(newProbes, "ZZ000001") {
 		t.Errorf("the probe of mqm is not among the %d new ones", len(newProbes))
 	}

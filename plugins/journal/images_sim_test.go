@@ -10,7 +10,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/internal/plantest"
@@ -41,7 +40,7 @@ func newFixture(t *testing.T, capacity int64) *fixture {
 		}
 	})
 	fx.sim = estate
-	fx.must(estate.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 256}, Capacity: capacity}))
+	fx.must(estate.Add(t.Context(), sim.IBMi{Name: "ORDERS", Threshold: 256, Capacity: capacity}))
 	return fx
 }
 

@@ -1,6 +1,7 @@
 package journal
 
 import (
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -43,9 +44,7 @@ func planWithImages(t *testing.T, text string, round int, settings map[string]an
 		t.Fatal(err)
 	}
 	all := map[string]any{"record_images": true}
-	for name, value := range settings {
-		all[name] = value
-	}
+	maps.Copy(all, settings)
 	config, err := schema.New(Plugin{}.Describe().Schema, all)
 	if err != nil {
 		t.Fatal(err)

@@ -43,7 +43,7 @@ func newSimHost(t *testing.T, smds zossim.SMDSSpec) *simHost {
 	h.Estate, err = sim.Create(t.Context(), t.TempDir(), sim.Settings{Zone: "UTC", Start: time.Date(2026, time.January, 5, 0, 0, 0, 0, time.UTC), NoSync: true})
 	h.must(err)
 	t.Cleanup(h.Abandon)
-	h.must(h.Add(t.Context(), sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01"}, SMDS: smds}}))
+	h.must(h.Add(t.Context(), sim.ZOS{Name: "QSG1", Members: []string{"QM01"}, SMDS: smds}))
 	h.must(h.Group("QSG1").Connect("QSG1").Define(t.Context(), "BACKLOG"))
 	return h
 }

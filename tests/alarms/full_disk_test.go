@@ -56,7 +56,7 @@ type diskSite struct {
 
 // newDiskSite creates both targets, and makes the first run at 02:00. create has more flags of sim init for QM1.
 func newDiskSite(t *testing.T, platform mq.Platform, create, policy string, firstDay int) diskSite {
-	s := diskSite{bystanderSite: bystanderSite{site: newSite(t)}, platform: platform}
+	s := diskSite{site: newSite(t), platform: platform}
 	s.check(os.Mkdir(s.path("vault"), 0o700))
 	s.write("config/policy.hcl", policy)
 	if platform == mq.IBMi {

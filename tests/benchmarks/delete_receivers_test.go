@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -47,7 +46,7 @@ func createBacklog(b *testing.B, dir string, count int) {
 	start := time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(b.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: start, NoSync: true})
 	must(err)
-	must(e.Add(b.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS"}}))
+	must(e.Add(b.Context(), sim.IBMi{Name: "ORDERS"}))
 	job := e.NewJob()
 	// Each CHGJRN starts a new receiver.
 	for range count {

@@ -51,7 +51,7 @@ func (h *distantHost) createFDCs(count int) {
 	}
 	for n := range count {
 		record := ffst.Record{
-			Probe: ffst.Probe{ID: "XC130003", Component: "xehExceptionHandler"}, Product: "IBM MQ",
+			ID: "XC130003", Component: "xehExceptionHandler", Product: "IBM MQ",
 			Time: time.Now().AddDate(-1, 0, 0).Add(time.Duration(n) * time.Minute), Process: 10000 + n, Description: description.String(),
 		}
 		path := filepath.Join(h.errorsDir(), fmt.Sprintf("AMQ%d.0.FDC", record.Process))
@@ -64,7 +64,7 @@ func (h *distantHost) createFDCs(count int) {
 func TestFDCFilesAreFilteredOnHostAndReadOnce(t *testing.T) {
 	testrun.Integration(t)
 	h := newFDCHost(t, 0, 2)
-	record := ffst.Record{Probe: ffst.Probe{ID: "XC130003"}}.String()
+	record := ffst.Record{ID: "XC130003"}.String()
 	content := record + strings.Repeat("-} xcsFunction rc=OK\n", 400_000) + strings.ReplaceAll(record, "XC130003", "HL083114")
 	h.must(os.WriteFile(filepath.Join(h.errorsDir(), "AMQ7.0.FDC"), []byte(content), 0o600))
 	before := fmt.Sprint(harness.SnapshotDir(t, h.errorsDir()))

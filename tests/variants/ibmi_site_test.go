@@ -83,7 +83,7 @@ func playIBMiOverSSH(base *site) {
 func newIBMiSite(base *site) ibmiSite {
 	s := ibmiSite{base}
 	s.withEstate(func(e *sim.Estate) {
-		s.check(e.Add(s.t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 64}, Capacity: 1 << 30}))
+		s.check(e.Add(s.t.Context(), sim.IBMi{Name: "ORDERS", Threshold: 64, Capacity: 1 << 30}))
 	})
 	s.startWorkload("ORDERS", 60)
 	s.setConnection(`connection "sim" { estate = "../estate" }`)

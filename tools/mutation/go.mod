@@ -1,6 +1,6 @@
 module github.com/mqhk/mqhk/tools/mutation
 
-go 1.26.0
+go 1.27.0
 
 tool github.com/go-gremlins/gremlins/cmd/gremlins
 
@@ -25,7 +25,7 @@ require (
 	github.com/spf13/viper v1.21.0 // indirect
 	github.com/subosito/gotenv v1.6.0 // indirect
 	go.yaml.in/yaml/v3 v3.0.4 // indirect
-	golang.org/x/sys v0.38.0 // indirect
+	golang.org/x/sys v0.51.0 // indirect
 	golang.org/x/text v0.31.0 // indirect
-	golang.org/x/tools v0.39.0 // indirect
+	golang.org/x/tools v0.54.0 // indirect
 )

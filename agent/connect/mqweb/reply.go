@@ -42,7 +42,7 @@ func parseReply(body []byte) (reply, error) {
 	if !strings.HasPrefix(messages[0], setHeader) {
 		return reply{}, fmt.Errorf("%w: %s", errNotZOS, mq.FirstLine([]byte(messages[0])))
 	}
-	r := reply{Response: mq.Response{Body: []byte(strings.Join(messages, "\n") + "\n")}}
+	r := reply{Body: []byte(strings.Join(messages, "\n") + "\n")}
 	err := r.check(messages)
 	return r, err
 }

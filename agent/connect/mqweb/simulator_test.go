@@ -19,9 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/core/sim/server"
-	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/plugins/cfbackup"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -136,8 +134,8 @@ func TestCheckFailsOnlyIfATaskDeletes(t *testing.T) {
 
 func TestOtherTargets(t *testing.T) {
 	_, server := startSimulator(t,
-		sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}}}, sim.ZOS{Spec: zossim.Spec{Name: "SOLO"}},
-		sim.Multi{Spec: multisim.Spec{Name: "PAY.1"}})
+		sim.ZOS{Name: "QSG1", Members: []string{"QM01", "QM02"}}, sim.ZOS{Name: "SOLO"},
+		sim.Multi{Name: "PAY.1"})
 	list, err := server.ListQueueManagers(t.Context())
 	if err != nil {
 		t.Fatal(err)

@@ -250,5 +250,5 @@ func parseDF(line string) disk.Disk {
 		name = match[4]
 	}
 	const maxKiB = math.MaxInt64 >> 10 // an elastic file system reports about this much
-	return disk.Disk{Space: disk.Space{Size: min(used+available, maxKiB) << 10, Free: min(available, maxKiB) << 10}, FileSystem: name}
+	return disk.Disk{Size: min(used+available, maxKiB) << 10, Free: min(available, maxKiB) << 10, FileSystem: name}
 }

@@ -111,7 +111,7 @@ type quotaFS struct {
 
 func (f quotaFS) Disks(ctx context.Context, paths ...string) (disk.List, error) {
 	if size, free, isLimited := f.quota(); isLimited {
-		return slices.Repeat(disk.List{{Space: disk.Space{Size: size, Free: free}, FileSystem: fileSystemName(f.system)}}, len(paths)), nil
+		return slices.Repeat(disk.List{{Size: size, Free: free, FileSystem: fileSystemName(f.system)}}, len(paths)), nil
 	}
 	return f.FS.Disks(ctx, paths...)
 }

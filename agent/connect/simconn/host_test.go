@@ -32,7 +32,7 @@ func newFixture(t *testing.T) *fixture {
 	e, err := sim.Create(t.Context(), fx.dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 1, 5, 6, 0, 0, 0, time.UTC), NoSync: true})
 	fx.must(err)
 	for _, name := range []string{"QM1", "QM2"} {
-		fx.must(e.Add(t.Context(), sim.Multi{Spec: multisim.Spec{Name: name, Log: multisim.LogSettings{Type: mqini.Linear, FilePages: 64}}}))
+		fx.must(e.Add(t.Context(), sim.Multi{Name: name, Log: multisim.LogSettings{Type: mqini.Linear, FilePages: 64}}))
 	}
 	fx.must(e.Close(t.Context()))
 	return fx

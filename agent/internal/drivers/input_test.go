@@ -103,7 +103,7 @@ func TestResolveNoteValidation(t *testing.T) {
 		{qm01, "saved", "MQP.QM01.ARC1.A0000001", "", ""},
 	}
 	for _, test := range tests {
-		request := platform.NoteRequest{Note: platform.Note{Kind: test.kind, Segment: test.segment, Position: test.position}}
+		request := platform.NoteRequest{Kind: test.kind, Segment: test.segment, Position: test.position}
 		_, err := For(test.target).ResolveNote(t.Context(), fakeNoteSource{}, test.target, request)
 		isInvalid := errors.As(err, new(*platform.InvalidNoteError))
 		if (err == nil) != (test.wantErr == "") || err != nil && (!strings.Contains(err.Error(), test.wantErr) || !isInvalid) {

@@ -192,7 +192,7 @@ func TestNoAlarmLastsForEver(t *testing.T) {
 		s.apply(record.Target{Task: "named", Error: "refused"})
 		s.must(s.ledger.SetAlarm(s.Context(), ledger.Alarm{Command: ledger.RestoreCommand, Target: "east"}, fs.ErrInvalid))
 		s.must(s.ledger.SetAlarm(s.Context(), ledger.Alarm{Command: ledger.VerifyCommand, Code: finding.CopyDamaged, Target: "east", Store: "vault"}, fs.ErrInvalid))
-		stores := []monitor.Store{{Store: record.Store{Name: "vault"}}}
+		stores := []monitor.Store{{Name: "vault"}}
 		s.config.Stores = func(context.Context) []monitor.Store { return stores }
 		time.Sleep(7*day - time.Minute)
 		s.plan(by("logs"))

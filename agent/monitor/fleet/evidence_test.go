@@ -166,7 +166,7 @@ func TestRunsAndCountersOfTask(t *testing.T) {
 
 func TestCauseListsTasksAndEffects(t *testing.T) {
 	of := func(task string, code finding.Code, message string) fleet.Finding {
-		return fleet.Finding{Task: task, Finding: finding.Finding{Code: code, Message: message}}
+		return fleet.Finding{Task: task, Code: code, Message: message}
 	}
 	cause := of("a", "cause", "x")
 	cause.Related = []fleet.Finding{of("b", "cause", "x"), of("", "cause", "x"), of("c", "two", "y"), of("c", "two", "z"), of("c", "one", "y")}

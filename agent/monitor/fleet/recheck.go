@@ -97,7 +97,7 @@ func (f *Fleet) presentFindings(name string) ([]Finding, []expectedTask) {
 	findings := Ungroup(health.Findings...)
 	for _, task := range health.Tasks {
 		if task.lacksEvidence && task.State != monitor.Critical { // otherwise its own findings say whether a recheck can help
-			findings = append(findings, Finding{Task: task.Name, Finding: finding.Finding{Code: finding.NoEvidence}, checkedBy: task.Name})
+			findings = append(findings, Finding{Task: task.Name, Code: finding.NoEvidence, checkedBy: task.Name})
 		}
 	}
 	for _, open := range f.siteFindings(time.Now()) {

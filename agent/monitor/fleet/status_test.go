@@ -155,7 +155,7 @@ func TestRunThatProvesNothing(t *testing.T) {
 		s.plan(record.Target{Error: "refused", NoLog: true})
 		equal(s, s.expect("TASK-FAILED").Recoverability, monitor.RecoverabilityUnknown)
 
-		vault := monitor.Store{Store: record.Store{Name: "vault", Location: "/vault"}}
+		vault := monitor.Store{Name: "vault", Location: "/vault"}
 		s.config.Stores = func(context.Context) []monitor.Store { return []monitor.Store{vault} }
 		s.plan(record.Target{Stores: []record.Store{vault.Store}})
 		s.expect()

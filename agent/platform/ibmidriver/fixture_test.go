@@ -46,7 +46,7 @@ func newFixture(t *testing.T, names ...string) *fixture {
 	fx.must(err)
 	dialers, estates := map[string]connect.Dialer{}, simconn.NewEstates()
 	for _, name := range names {
-		fx.must(e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: name, Threshold: 512}, System: "SYS1"}))
+		fx.must(e.Add(t.Context(), sim.IBMi{Name: name, Threshold: 512, System: "SYS1"}))
 		fx.must(ibmiManager(e, name).Engine().Define(engine.Ref{Kind: engine.Queue, Name: "WORK"}, nil))
 		for range 3 {
 			fx.putMessages(e, name, 20)

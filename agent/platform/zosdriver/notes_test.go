@@ -165,7 +165,7 @@ func TestNotesOfGroup(t *testing.T) {
 		{agentstate.PageSetBackup, "", silent, nil, nil},
 	} {
 		querier, target := exampleGroup(t, test.changes...)
-		request := platform.NoteRequest{Note: platform.Note{Kind: test.kind}, Member: test.member}
+		request := platform.NoteRequest{Kind: test.kind, Member: test.member}
 		set, err := Driver{}.ResolveNote(t.Context(), &fakeAgent{querier: querier, err: test.ledgerErr}, target, request)
 		var got []string
 		for _, n := range set.Notes {
@@ -183,7 +183,7 @@ func TestNotesOfGroup(t *testing.T) {
 func TestGivenPositionIsNoted(t *testing.T) {
 	querier, group := exampleGroup(t)
 	for member, target := range map[string]mq.Target{"QMA2": group, "": {Name: "QMA2", Platform: mq.ZOS}} {
-		request := platform.NoteRequest{Note: platform.Note{QueueManager: target.Name, Kind: agentstate.PageSetBackup, Position: rba(7).String()}, Member: member}
+		request := platform.NoteRequest{QueueManager: target.Name, Kind: agentstate.PageSetBackup, Position: rba(7).String(), Member: member}
 		set, err := Driver{}.ResolveNote(t.Context(), &fakeAgent{querier: querier}, target, request)
 		if err != nil || len(set.Notes) != 1 || set.Notes[0].QueueManager != "QMA2" || set.Notes[0].Position != request.Position {
 			t.Errorf("%s: got %+v, %v", target, set, err)

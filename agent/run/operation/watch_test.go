@@ -76,7 +76,7 @@ func TestWatchKeepsWhatItCouldNotCheck(t *testing.T) {
 }
 
 func TestDisksStayUntilMeasured(t *testing.T) {
-	log := disk.Disk{Name: "/log", Space: disk.Space{Size: 200, Free: 8}}.As(disk.Log)
+	log := disk.Disk{Name: "/log", Size: 200, Free: 8}.As(disk.Log)
 	stored := record.Watch{Disks: disk.List{log, usedDisk(disk.Data, 97)}}
 	unknown := disk.Disk{Error: disk.NotShown}
 	watch := withCondition(stored, observe.Condition{Disks: disk.List{unknown.As(disk.Log), unknown.As(disk.Data)}}, time.Now(), false)
@@ -87,5 +87,5 @@ func TestDisksStayUntilMeasured(t *testing.T) {
 
 // usedDisk returns a disk that is so many percent full.
 func usedDisk(role disk.Role, percent int) disk.Disk {
-	return disk.Disk{Space: disk.Space{Size: 100, Free: int64(100 - percent)}}.As(role)
+	return disk.Disk{Size: 100, Free: int64(100 - percent)}.As(role)
 }

@@ -38,7 +38,7 @@ func TestFindOwn(t *testing.T) {
 			if test.isOld {
 				m.Created = expired.Add(-time.Hour)
 			}
-			copies = append(copies, storedCopy{Entry: store.Entry{Manifest: m, IsTrusted: !test.isForged}})
+			copies = append(copies, storedCopy{Manifest: m, IsTrusted: !test.isForged})
 		}
 		findOwn(copies, "east", provenance)
 		for i, test := range tests {

@@ -611,9 +611,9 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 // holdRestored replaces the hold on the whole log with one from the oldest restored
 // segment onwards, or lifts it if nothing was restored.
 func (r *restorer) holdRestored(ctx context.Context, snap snapshot.Snapshot, results []Result) error {
-	for i := len(results) - 1; i >= 0; i-- { // they are restored newest first
-		if results[i].State == sdk.Done {
-			return r.replaceHold(ctx, snap, results[i].Segment)
+	for _, result := range slices.Backward(results) { // they are restored newest first
+		if result.State == sdk.Done {
+			return r.replaceHold(ctx, snap, result.Segment)
 		}
 	}
 	return r.liftHold(ctx, r.holdID)

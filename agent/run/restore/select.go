@@ -209,10 +209,10 @@ func selectByName(all []storedSegment, arguments []string) ([]storedSegment, err
 func findByName(all []storedSegment, segment string) (int, error) {
 	name := segment
 	matchesTime := func(storedSegment) bool { return true }
-	if separator := strings.LastIndexByte(segment, '@'); separator >= 0 {
+	if prefix, suffix, ok := strings.CutLast(segment, "@"); ok {
 		// A name may contain @, so the suffix counts only if it is a time.
-		if stamp, err := mq.ParseTimestamp(segment[separator+1:]); err == nil && !stamp.IsZero() {
-			name = segment[:separator]
+		if stamp, err := mq.ParseTimestamp(suffix); err == nil && !stamp.IsZero() {
+			name = prefix
 			matchesTime = func(seg storedSegment) bool {
 				return seg.opened.WholeSeconds().Equal(stamp.WholeSeconds().Time) || seg.closed.WholeSeconds().Equal(stamp.WholeSeconds().Time)
 			}

@@ -56,7 +56,7 @@ func parseCopy(spec string) recovery.Copy {
 func TestSelectByName(t *testing.T) {
 	inChain := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 04:00 21 30"), parseCopy("4 04:00 05:00 31 40")}
 	notInChain := []recovery.Copy{parseCopy("2 09:00 10:30 11 20"), parseCopy("3 10:30 11:00 21 30"), parseCopy("6 12:00 13:00 51 60"), parseCopy("7 13:00 14:00 61 70"), parseCopy("7 13:00 15:00 61 80")}
-	snap := snapshot.Snapshot{Incarnations: platform.OpaqueComparer{}, Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: inChain}}}}
+	snap := snapshot.Snapshot{Incarnations: platform.OpaqueComparer{}, Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: inChain}}}
 	copies := listOnlyStore{copies: append(append([]recovery.Copy{}, notInChain...), inChain...)}
 	stored, _ := listStored(t.Context(), map[string]store.Store{"vault": copies}, "", "Q", new(repeat.Warnings))
 	all := sortStored(stored, snap)
@@ -101,7 +101,7 @@ func TestSelectByName(t *testing.T) {
 func TestRangeAroundPresentSegment(t *testing.T) {
 	copies := []recovery.Copy{parseCopy("1 08:00 09:00 1 10"), parseCopy("2 09:00 10:00 11 20"), parseCopy("3 10:00 11:00 21 30"), parseCopy("4 11:00 12:00 31 40")}
 	for present := range copies {
-		snap := snapshot.Snapshot{Incarnations: platform.OpaqueComparer{}, Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: copies[present : present+1]}}}}
+		snap := snapshot.Snapshot{Incarnations: platform.OpaqueComparer{}, Inventories: []recovery.Inventory{{QueueManager: "Q", Copies: copies[present : present+1]}}}
 		all, _ := listStored(t.Context(), map[string]store.Store{"vault": listOnlyStore{copies: copies}}, "", "Q", new(repeat.Warnings))
 		list, err := selectByName(sortStored(all, snap), []string{"AMQA000001..AMQA000003"})
 		got := ""

@@ -54,7 +54,7 @@ func (c *collector) readFile(file File) error {
 	for r, err := range Scan(file.Log) {
 		if err == nil {
 			pos := position{file: -name.number, offset: r.Offset} // negated, because file 01 is the newest
-			c.addRecord(file, ser, &candidate{FileRecord: FileRecord{File: file.Name, Record: r}, series: ser, pos: pos})
+			c.addRecord(file, ser, &candidate{File: file.Name, Record: r, series: ser, pos: pos})
 		} else if err := c.addDamage(file, ser, err); err != nil {
 			return err
 		}

@@ -36,8 +36,7 @@ func FuzzScan(f *testing.F) {
 		lastOffset := int64(-1)
 		var ids []string
 		for r, err := range Scan(bytes.NewReader(log)) {
-			var d *Damage
-			if errors.As(err, &d) {
+			if d, ok := errors.AsType[*Damage](err); ok {
 				if d.Error() == "" || d.Line < 1 || d.Offset < 0 {
 					t.Errorf("invalid damage report: %+v", d)
 				}

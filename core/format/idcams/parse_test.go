@@ -52,9 +52,9 @@ func TestParse(t *testing.T) {
 				SpaceType: "CYLINDER", Primary: number(1000), Secondary: number(0), Extents: number(250), CISize: number(4096),
 				Allocated: number(6039797760), Used: number(6039797760), Extended: idcams.Yes, Addressable: idcams.Yes, ShareRegions: 2, ShareSystems: 3,
 				Volumes: []idcams.ClusterVolume{
-					{Volume: idcams.Volume{Serial: "MQV001", Device: "3010200F"}, Flag: "PRIME", Extents: number(123), Allocated: number(737280000), Used: number(737280000)},
-					{Volume: idcams.Volume{Serial: "MQV002", Device: "3010200F"}, Flag: "PRIME", Extents: number(127), Allocated: number(6039797760), Used: number(6039797760)},
-					{Volume: idcams.Volume{Serial: "*", Device: "00000000"}, Flag: "CANDIDATE", Extents: number(0), Allocated: number(0), Used: number(0)},
+					{Serial: "MQV001", Device: "3010200F", Flag: "PRIME", Extents: number(123), Allocated: number(737280000), Used: number(737280000)},
+					{Serial: "MQV002", Device: "3010200F", Flag: "PRIME", Extents: number(127), Allocated: number(6039797760), Used: number(6039797760)},
+					{Serial: "*", Device: "00000000", Flag: "CANDIDATE", Extents: number(0), Allocated: number(0), Used: number(0)},
 				}}},
 			HasCode: true,
 		},

@@ -72,7 +72,7 @@ func TestStatusInEveryLanguage(t *testing.T) {
 // offset 43.
 func onePerLine(body string) string {
 	var b strings.Builder
-	for _, line := range strings.Split(strings.TrimSuffix(body, "\n"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSuffix(body, "\n"), "\n") {
 		first, second := line, ""
 		if len(line) > 43 && line[42] == ' ' {
 			first, second = line[:43], "   "+line[43:]

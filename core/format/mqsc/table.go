@@ -212,7 +212,7 @@ func (t *Table) applyDocumentedLayout(id string, headings []string) bool {
 	layout := tableLayouts[baseID(id)]
 	wantWords := strings.Fields(strings.Join(layout, " "))
 	var gotWords []string
-	for _, word := range strings.Fields(strings.ToUpper(strings.Join(headings, " "))) {
+	for word := range strings.FieldsSeq(strings.ToUpper(strings.Join(headings, " "))) {
 		if strings.Trim(word, "-.") != "" {
 			gotWords = append(gotWords, word)
 		}

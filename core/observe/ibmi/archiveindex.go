@@ -74,7 +74,7 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 		}
 		archived := known[key]
 		if archived == nil {
-			archived = &archivedReceiver{lifetime: lifetime{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed)}, key: key, copy: c}
+			archived = &archivedReceiver{start: mq.TimestampOrZero(c.Opened), end: mq.TimestampOrZero(c.Closed), key: key, copy: c}
 			known[key] = archived
 			index.all = append(index.all, archived)
 		}

@@ -9,7 +9,6 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -91,9 +90,9 @@ func TestMissingReceivers(t *testing.T) {
 func TestMissingReceiversProperty(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		jr := &journalReader{
-			Observer: observe.Observer{Target: testTarget, Inventory: new(recovery.Inventory)},
-			state:    JournalState{Journal: Journal{Library: "LIBA"}},
-			archive:  newArchiveIndex(nil, nil),
+			Target: testTarget, Inventory: new(recovery.Inventory),
+			state:   JournalState{Journal: Journal{Library: "LIBA"}},
+			archive: newArchiveIndex(nil, nil),
 		}
 		jr.chain.receivers = []Receiver{{ID: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000006"}, Previous: recovery.SegmentID{QueueManager: "QM1", Library: "LIBA", Name: "AMQA000005"}}}
 		for i := range rapid.IntRange(1, 7).Draw(t, "points") {

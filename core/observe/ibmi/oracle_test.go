@@ -319,7 +319,7 @@ func (m *model) receiverInfo() []byte {
 // the order must not matter, and otherwise sorted by attach time.
 func (m *model) listing() []int {
 	var list []int
-	for i := len(m.attachTimes) - 1; i >= 0; i-- {
+	for i := range slices.Backward(m.attachTimes) {
 		if m.present[i] {
 			list = append(list, i)
 		}

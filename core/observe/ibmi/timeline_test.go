@@ -281,13 +281,13 @@ func TestOlderSlots(t *testing.T) {
 				})
 			}
 			jr := &journalReader{
-				Observer: observe.Observer{Copies: copies, Inventory: new(recovery.Inventory)},
-				chain:    receiverChain{receivers: []Receiver{oldest}},
-				listed:   map[recovery.SegmentID]Receiver{oldest.ID: oldest},
+				Copies: copies, Inventory: new(recovery.Inventory),
+				chain:  receiverChain{receivers: []Receiver{oldest}},
+				listed: map[recovery.SegmentID]Receiver{oldest.ID: oldest},
 			}
 			jr.indexArchive()
 			var got []string
-			for _, s := range jr.olderSlots([]slot{{lifetime: lifetime{start: oldest.Attach, end: oldest.Detach}, present: true}}) {
+			for _, s := range jr.olderSlots([]slot{{start: oldest.Attach, end: oldest.Detach, present: true}}) {
 				name := "***" // a gap
 				if s.archived != nil {
 					name = strings.TrimPrefix(s.segment.ID.Name, "AMQA00000")

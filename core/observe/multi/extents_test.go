@@ -6,7 +6,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/multi"
 )
@@ -68,7 +67,7 @@ func TestLogAttributes(t *testing.T) {
 	want := multi.Log{
 		Directory: "/var/mqm/log/QM1/active", Owner: "mqm:mqm", Mode: "drwxrws---", Type: multi.Linear, Management: multi.Manual, Host: multi.HostRunning,
 		Current: "S0000130.LOG", Restart: "S0000112.LOG", Media: "S0000104.LOG",
-		Primary: 3, Secondary: 2, InUse: 31, Utilised: 40, Space: disk.Space{Size: 1000, Free: 10}, Suppressed: []string{"AMQ7468"},
+		Primary: 3, Secondary: 2, InUse: 31, Utilised: 40, Size: 1000, Free: 10, Suppressed: []string{"AMQ7468"},
 	}
 	if fmt.Sprint(log) != fmt.Sprint(want) {
 		t.Errorf("%+v\nwant %+v", log, want)

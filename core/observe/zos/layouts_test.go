@@ -66,7 +66,7 @@ func TestStatusValues(t *testing.T) {
 		"CONNECT": "ACTIVE FAILED NONE UNKNOWN",
 		"SMDS":    "NOTFOUND NEW EMPTY ACTIVE FAILED INRECOVER RECOVERED",
 	} {
-		for _, status := range strings.Fields(statuses) {
+		for status := range strings.FieldsSeq(statuses) {
 			for _, printed := range []string{status, strings.ToLower(status), " " + status + " "} {
 				var got zos.Status
 				switch kind {

@@ -103,7 +103,7 @@ func TestBackupStatusLayouts(t *testing.T) {
 	tail := "END CFSTATUS DETAILS\nCSQ9022I M60A CSQMDRTC ' DIS CFSTATUS' NORMAL COMPLETION\n"
 	lines := strings.Join(attributes, "\n") + "\n"
 	continuation := strings.Builder{}
-	for _, line := range strings.Split(strings.TrimSuffix(lines+"END CFSTATUS DETAILS", "\n"), "\n") {
+	for line := range strings.SplitSeq(strings.TrimSuffix(lines+"END CFSTATUS DETAILS", "\n"), "\n") {
 		continuation.WriteString("D                                         284 00000090  " + line + "\n")
 	}
 	syslogPrefix := "N 4000000 SYSA     2005152 16:00:01.10 STC00123 00000090  "

@@ -228,7 +228,7 @@ func (h *history) ship(method runbook.Method) {
 // recover runs a drill with the shipped set. edit may change the runbook.
 func (h *history) recover(edit func(*runbook.Runbook)) (*drill, error) {
 	h.t.Helper()
-	d := &drill{Options: Options{Target: h.group.Spec.Name, Set: h.set}, primary: h.estate}
+	d := &drill{Target: h.group.Spec.Name, Set: h.set, primary: h.estate}
 	err := d.readSet()
 	if err == nil {
 		d.site, err = d.createSite(h.t.Context(), h.t.TempDir())

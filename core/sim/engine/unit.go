@@ -52,7 +52,7 @@ func (e *Engine) Begin(application string) *Unit {
 func (e *Engine) unit(id uint64) *Unit {
 	u := e.units[id]
 	if u == nil {
-		u = &Unit{UnitInfo: UnitInfo{ID: id}, engine: e}
+		u = &Unit{ID: id, engine: e}
 		e.units[id] = u
 		e.status.LastUnit = max(e.status.LastUnit, id)
 	}

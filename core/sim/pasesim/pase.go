@@ -96,8 +96,7 @@ func (p Process) system(ctx context.Context, text string) (int, error) {
 		return p.runMQSC(ctx, text, manager.Text)
 	}
 	result, err := p.runCL(ctx, text)
-	var escape *ibmisim.Error
-	if errors.As(err, &escape) {
+	if escape, ok := errors.AsType[*ibmisim.Error](err); ok {
 		_, err = fmt.Fprintf(p.Stderr, "%s%s: %s\n", result, escape.ID, escape.Text)
 		return exitEscape, err
 	}

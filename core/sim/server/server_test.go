@@ -20,10 +20,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmisim"
-	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/core/sim/server"
-	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	_ "github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -47,9 +44,9 @@ func start(t *testing.T, estate string, configure ...func(*server.Options)) clie
 
 func allPlatforms(t *testing.T) string {
 	return servetest.NewEstate(t,
-		sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}}},
-		sim.Multi{Spec: multisim.Spec{Name: "QM1"}},
-		sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS"}})
+		sim.ZOS{Name: "QSG1", Members: []string{"QM01", "QM02"}},
+		sim.Multi{Name: "QM1"},
+		sim.IBMi{Name: "ORDERS"})
 }
 
 // request returns a request with the password and the CSRF header. headers are pairs of

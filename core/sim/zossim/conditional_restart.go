@@ -41,8 +41,7 @@ func (m *member) start(confirmed bool) error {
 	default:
 		err = m.restartConditionally(confirmed)
 	}
-	var rejected *mqscsim.Error
-	if errors.As(err, &rejected) {
+	if rejected, ok := errors.AsType[*mqscsim.Error](err); ok {
 		m.issue(rejected.ID, "%s", rejected.Text)
 	} else if !errors.Is(err, errRestart) {
 		return err

@@ -94,7 +94,7 @@ func (l *memberLog) startActiveLog(index int) error {
 	l.writer = w
 	l.bsds.Current = index
 	l.bsds.HighestRBA = l.EndRBA
-	*l.current() = activeLog{logRange: logRange{Start: l.EndRBA, StartLRSN: l.group.nextLRSN()}, Names: l.current().Names}
+	*l.current() = activeLog{Start: l.EndRBA, StartLRSN: l.group.nextLRSN(), Names: l.current().Names}
 	for c := 1; c <= bsds.Copies; c++ {
 		l.issue("CSQJ001I", "CURRENT COPY %d ACTIVE LOG DATA SET IS DSNAME=%s, STARTRBA=%016X ENDRBA=%016X",
 			c, l.activeName(c, index), l.EndRBA, l.EndRBA+uint64(l.group.Spec.LogSize)-1)

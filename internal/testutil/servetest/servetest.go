@@ -22,7 +22,6 @@ import (
 
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server"
-	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -51,7 +50,7 @@ type Request struct {
 func NewEstate(tb testing.TB, specs ...sim.Spec) string {
 	tb.Helper()
 	if len(specs) == 0 {
-		specs = []sim.Spec{sim.ZOS{Spec: zossim.Spec{Name: "QSG1", Members: []string{"QM01", "QM02"}, BackupMember: "QMBK"}}}
+		specs = []sim.Spec{sim.ZOS{Name: "QSG1", Members: []string{"QM01", "QM02"}, BackupMember: "QMBK"}}
 	}
 	dir := filepath.Join(tb.TempDir(), "estate")
 	e, err := sim.Create(tb.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: time.Date(2026, time.March, 2, 8, 0, 0, 0, time.UTC), NoSync: true})

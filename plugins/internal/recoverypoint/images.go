@@ -277,7 +277,7 @@ func (p Planner) extentSize() int64 {
 
 func (p Planner) imageOptionUnderRule(ctx context.Context, input space.Input) *sdk.ImageOption {
 	leftOut := func(reason string) *sdk.ImageOption {
-		return &sdk.ImageOption{Step: space.Step{Verdict: space.Useless, Reason: reason}}
+		return &sdk.ImageOption{Verdict: space.Useless, Reason: reason}
 	}
 	if reason := p.obstacle(); reason != "" {
 		return leftOut(reason)

@@ -80,14 +80,14 @@ func currentSegment(inventory recovery.Inventory) string {
 // segment.
 func UnchangedSince(seen []observe.PastPoint, required recovery.RequiredRange) (time.Time, bool) {
 	var since time.Time
-	for i := len(seen) - 1; i >= 0; i-- {
-		if seen[i].Kind != required.Kind {
+	for _, s := range slices.Backward(seen) {
+		if s.Kind != required.Kind {
 			continue
 		}
-		if seen[i].Segment != required.Name {
+		if s.Segment != required.Name {
 			break
 		}
-		since = seen[i].At
+		since = s.At
 	}
 	return since, !since.IsZero()
 }

@@ -48,7 +48,7 @@ func rangeFrom(kind recovery.RangeKind, n int) recovery.RequiredRange {
 func planLog(t *testing.T, changes ...func(*logState)) (sdk.Plan, bool) {
 	t.Helper()
 	s := &logState{
-		Inventory: recovery.Inventory{Ordered: true, Required: []recovery.RequiredRange{rangeFrom(recovery.Restart, 9), rangeFrom(recovery.Media, 3)}},
+		Ordered: true, Required: []recovery.RequiredRange{rangeFrom(recovery.Restart, 9), rangeFrom(recovery.Media, 3)},
 		settings:  map[string]any{"record_images": true},
 		responses: map[string]string{queries.QueueStatus: "QUEUE(A) CURDEPTH(9) CURFSIZE(150)", queries.Connections: "CONN(1)"},
 	}
@@ -58,7 +58,7 @@ func planLog(t *testing.T, changes ...func(*logState)) (sdk.Plan, bool) {
 	}
 	s.Segments[9].State = recovery.Current
 	s.Planner = Planner{
-		Terms:          Terms{Segment: "extent"},
+		Segment:        "extent",
 		Request:        sdk.Request{Retention: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}},
 		Host:           plantest.NewHost(s),
 		Disk:           space.Disk{Size: 100 * extent, Free: 50 * extent},

@@ -54,7 +54,7 @@ type fileHost struct {
 func minimalPath(t *testing.T, shell string) string {
 	bin := t.TempDir()
 	must(t, os.Symlink(program.Require(t, shell), filepath.Join(bin, "sh")))
-	for _, name := range strings.Fields("cat dd env find head ls printf rm sed sleep stat timeout tr") {
+	for name := range strings.FieldsSeq("cat dd env find head ls printf rm sed sleep stat timeout tr") {
 		path, err := exec.LookPath(name)
 		must(t, err)
 		must(t, os.Symlink(path, filepath.Join(bin, name)))
@@ -329,7 +329,7 @@ func (h fileHost) probes(names ...string) (map[string][]fdc.Probe, error) {
 func (h fileHost) testManyRecords() {
 	start := time.Unix(1_600_000_000, 0).UTC()
 	record := func(id string, at time.Time) string {
-		return ffst.Record{Probe: ffst.Probe{ID: id, Component: "abcOpen", ErrorCode: "STOP"}, Time: at}.String()
+		return ffst.Record{ID: id, Component: "abcOpen", ErrorCode: "STOP", Time: at}.String()
 	}
 	header := func(id string) fdc.Header {
 		return fdc.Header{Probe: id, Component: "abcOpen", ErrorCode: "STOP", Time: start}

@@ -122,7 +122,7 @@ func (s *Site) Populate(hours int) {
 	start := time.Date(2026, 6, 1, 6, 0, 0, 0, time.UTC)
 	e, err := sim.Create(t.Context(), s.Path("estate"), sim.Settings{Zone: "Europe/Berlin", Start: start})
 	s.Must(err)
-	s.Must(e.Add(t.Context(), sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 64}}))
+	s.Must(e.Add(t.Context(), sim.IBMi{Name: "ORDERS", Threshold: 64}))
 	profile, err := workload.BundledProfile("office")
 	s.Must(err)
 	profile.Messages.Persistent = 2000

@@ -94,7 +94,7 @@ var periods = map[string]operatorStep{
 // newOperator returns a healthy site that cron has served. Media recovery depends on the
 // store, and the next apply has segments to delete.
 func newOperator(t *testing.T, kind systemKind, root string, counts tally) *operator {
-	o := &operator{terminal: terminal{t: t, root: root}, kind: kind, counts: counts, skip: t.SkipNow}
+	o := &operator{t: t, root: root, kind: kind, counts: counts, skip: t.SkipNow}
 	o.configuration = configuration{
 		nightly:   policy{name: "nightly", mode: "apply", strategy: "fast-startup", targets: "*", period: day, generations: 1},
 		storePath: "vault", keys: []string{firstKey},

@@ -203,7 +203,7 @@ type spaceSite struct {
 }
 
 func (c spaceCase) newSite(t *testing.T) *spaceSite {
-	s := &spaceSite{terminal: terminal{t: t, root: t.TempDir()}, spaceCase: c}
+	s := &spaceSite{t: t, root: t.TempDir(), spaceCase: c}
 	for i, profile := range c.workloads {
 		name := fmt.Sprint("QM", i+1)
 		args := []string{"init", name, "--platform", c.platform, "--system", "SYS1"}

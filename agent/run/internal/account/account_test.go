@@ -22,7 +22,7 @@ const segmentBytes = 10
 // lost is absent, and one whose name ends with "~" is migrated.
 func decisionOf(text string) recovery.Decision {
 	var decision recovery.Decision
-	for _, word := range strings.Fields(text) {
+	for word := range strings.FieldsSeq(text) {
 		name, verdictText, _ := strings.Cut(word, ":")
 		kind, reason, _ := strings.Cut(verdictText, "=")
 		id := idOf(strings.TrimSuffix(name, "~"))
@@ -58,7 +58,7 @@ func roundOf(segments, actions string, remover recovery.Remover) Round {
 		plan.Decision.Managers[i].Inventory.Remover = remover
 	}
 	outcomes := perform.Outcomes{}
-	for _, word := range strings.Fields(actions) {
+	for word := range strings.FieldsSeq(actions) {
 		parts := strings.Split(word, ":")
 		plan.Actions = append(plan.Actions, sdk.Action{ID: word, Kind: sdk.Kind(parts[0]), Segment: idOf(parts[1]), Object: parts[1]})
 		if state := sdk.State(parts[2]); state != sdk.Planned {

@@ -13,7 +13,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
-	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -44,7 +43,7 @@ func newRequest(bytes int64) Request {
 	task.Unsaved = recovery.DeleteUnsaved
 	task.Allow = append(task.Allow, policies.Capability{Kind: policies.AllowArchive})
 	return Request{
-		Env:      operation.Env{Gate: connect.NewGate(connect.Plan, nil), Stores: map[string]connect.Store{"vault": {Kind: "directory"}}},
+		Gate: connect.NewGate(connect.Plan, nil), Stores: map[string]connect.Store{"vault": {Kind: "directory"}},
 		Bytes:    bytes,
 		Task:     guard.Task{Task: task, Target: target, Driver: drivers.For(target), Constraints: make([]guard.Constraint, 1)},
 		Edit:     func([]finding.Edit, bool) (editor.Plan, error) { return editor.Plan{}, nil },

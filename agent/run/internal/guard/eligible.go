@@ -46,8 +46,7 @@ func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recove
 	for _, c := range constraints {
 		c.Rule.DeletesUnlisted = deletesUnlisted // one task with the permission is enough
 		decision := snap.Decide(c.Retention())
-		var refusal *recovery.Refusal
-		if errors.As(recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint), &refusal) {
+		if refusal, ok := errors.AsType[*recovery.Refusal](recovery.GuardFor(decision).Allow(segment.ID, segment.Fingerprint)); ok {
 			// NoStrategy means that the refusal does not come from the policy's rule, as
 			// when the segment is listed twice, so the policy is not named.
 			if refusal.Strategy == recovery.NoStrategy {

@@ -32,7 +32,7 @@ func testTask(constraints ...Constraint) Task {
 		constraints = []Constraint{lax}
 	}
 	return Task{
-		Task:        policies.Task{Name: "receivers", Allow: policies.Actions(policies.AllowDelete, policies.AllowArchive, policies.AllowAlert)},
+		Name: "receivers", Allow: policies.Actions(policies.AllowDelete, policies.AllowArchive, policies.AllowAlert),
 		Target:      target,
 		Driver:      drivers.For(target),
 		Constraints: constraints,

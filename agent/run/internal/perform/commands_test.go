@@ -26,7 +26,7 @@ func TestKilledCommands(t *testing.T) {
 		"another command":        {sdk.Command{Language: mq.MQSC, Text: "CLEAR QLOCAL(A)"}, killed, sdk.Unknown},
 	} {
 		c := newCommands(&target{})
-		got := c.confirm(t.Context(), sentCommand{Action: sdk.Action{Command: test.command}}, sdk.Result{State: sdk.Unknown}, test.err)
+		got := c.confirm(t.Context(), sentCommand{Command: test.command}, sdk.Result{State: sdk.Unknown}, test.err)
 		if got.State != test.want {
 			t.Errorf("%s: got %s, want %s", name, got.State, test.want)
 		}

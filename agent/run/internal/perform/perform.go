@@ -465,7 +465,7 @@ func (p *Performer) ReadBack(ctx context.Context) (*ReadBack, error) {
 }
 
 func resultf(state sdk.State, format string, args ...any) Result {
-	return Result{Result: sdk.Result{State: state, Evidence: fmt.Sprintf(format, args...)}}
+	return Result{State: state, Evidence: fmt.Sprintf(format, args...)}
 }
 
 // notAttempted returns the result of an action that a reason, a string or an error, prevented.

@@ -128,7 +128,7 @@ func TestLogIsComparedWithLatestSnapshot(t *testing.T) {
 
 func TestUnobservedSegmentIsNotGone(t *testing.T) {
 	f := newFixture()
-	gone := guard.Removal{Segment: recovery.Segment{ID: logtest.ReceiverID(99)}}
+	gone := guard.Removal{ID: logtest.ReceiverID(99)}
 	incomplete := snapshotOf(recovery.Inventory{Findings: []finding.Finding{{BlocksDeletion: true, Message: "no listing"}}})
 	foreign := f.log
 	foreign.Foreign = map[string]bool{gone.ID.Name: true}
@@ -245,7 +245,7 @@ func TestScheduleOfRange(t *testing.T) {
 // The read-back looks for exactly the segments of a range that were deleted.
 func TestDonePartsOfRange(t *testing.T) {
 	action := sdk.Action{ID: "delete-1", Segment: recovery.SegmentID{Name: "a"}, Fingerprint: "A"}
-	for _, name := range strings.Fields("a b c d e f") {
+	for name := range strings.FieldsSeq("a b c d e f") {
 		action.Range = append(action.Range, sdk.RangeMember{Name: name, Fingerprint: strings.ToUpper(name)})
 	}
 	done := resultf(sdk.Done, "done")

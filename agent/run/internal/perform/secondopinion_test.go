@@ -32,7 +32,6 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/core/sim"
-	"github.com/mqhk/mqhk/core/sim/ibmisim"
 	"github.com/mqhk/mqhk/core/sim/multisim"
 	"github.com/mqhk/mqhk/core/sim/workload"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
@@ -110,10 +109,10 @@ func createEstate(t *testing.T, dir string, p mq.Platform) {
 	ctx := t.Context()
 	estate, err := sim.Create(ctx, dir, sim.Settings{Zone: "UTC", Start: time.Date(2026, 6, 1, 8, 0, 0, 0, time.UTC), NoSync: true})
 	must(t, err)
-	var spec sim.Spec = sim.IBMi{Spec: ibmisim.Spec{Name: "ORDERS", Threshold: 64}}
+	var spec sim.Spec = sim.IBMi{Name: "ORDERS", Threshold: 64}
 	if p == mq.Multiplatforms {
 		log := multisim.LogSettings{Type: mqini.Linear, Management: mqini.Manual, Primary: 3, Secondary: 2, FilePages: 64}
-		spec = sim.Multi{Spec: multisim.Spec{Name: "ORDERS", Log: log}}
+		spec = sim.Multi{Name: "ORDERS", Log: log}
 	}
 	must(t, estate.Add(ctx, spec))
 	profile, err := workload.BundledProfile("office")
@@ -185,7 +184,7 @@ func (s *site) apply(strategy recovery.Strategy, f fault, kinds ...sdk.Kind) err
 		return snap, nil
 	}
 	task := guard.Task{
-		Task:   policies.Task{Strategy: strategy, Store: "vault", Allow: policies.Capabilities{{Kind: policies.AllowArchive}, {Kind: policies.AllowDelete}}},
+		Strategy: strategy, Store: "vault", Allow: policies.Capabilities{{Kind: policies.AllowArchive}, {Kind: policies.AllowDelete}},
 		Target: s.target, Driver: drivers.For(s.target), Declared: []sdk.Kind{sdk.KindArchive, sdk.KindDelete},
 		Constraints: []guard.Constraint{{Rule: recovery.RetentionRule{Strategy: strategy, Unsaved: recovery.DeleteUnsaved}}},
 	}

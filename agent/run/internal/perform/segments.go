@@ -334,7 +334,7 @@ func (s *segments) observeOutcomes(ctx context.Context, log *observedLog, remova
 // confirmDeleted counts a segment as deleted, and returns the result of its action.
 func (s *segments) confirmDeleted(r guard.Removal, evidence string) Result {
 	s.Removed.Count(r.Segment)
-	return Result{Result: sdk.Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}}
+	return Result{State: sdk.Done, Evidence: cmp.Or(evidence, "confirmed by the system")}
 }
 
 // IsUnsaved reports whether the system has no record that a segment was saved, that is, backed

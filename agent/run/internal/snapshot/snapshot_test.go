@@ -27,7 +27,7 @@ func TestDirectoryChangesDuringRun(t *testing.T) {
 func TestSecondMember(t *testing.T) {
 	group := func(restart recovery.Position, findings ...finding.Finding) Snapshot {
 		second := recovery.Inventory{Findings: findings, Required: []recovery.RequiredRange{{Kind: recovery.PageSet}, {Kind: recovery.Restart, From: restart}}}
-		return Snapshot{Snapshot: platform.Snapshot{Inventories: []recovery.Inventory{{}, second}}, StablePositions: true}
+		return Snapshot{Inventories: []recovery.Inventory{{}, second}, StablePositions: true}
 	}
 	if Discontinuity(group(2).Baseline(), group(2)) != "" || Discontinuity(group(2).Baseline(), group(1)) == "" {
 		t.Error("its restart points are not compared")

@@ -16,7 +16,7 @@ func TestCopyRanges(t *testing.T) {
 	var list storeadmin.CopyList
 	for n, problem := range []string{"", "", "gap", "", "damaged", "damaged", "unreadable"} {
 		name := fmt.Sprintf("S%07d.LOG", n)
-		c := storeadmin.Copy{Store: "vault", Manifest: store.Manifest{QueueManager: "QM1", Segment: name, Created: time.Date(2026, 1, 5, 5, n, 0, 0, time.UTC), Bytes: 1024}}
+		c := storeadmin.Copy{Store: "vault", QueueManager: "QM1", Segment: name, Created: time.Date(2026, 1, 5, 5, n, 0, 0, time.UTC), Bytes: 1024}
 		if problem != "" {
 			c.Problem = name + " is " + problem
 			c.Cause = store.CauseOf("vault", map[string]error{"damaged": store.ErrDamaged, "unreadable": syscall.EIO}[problem])

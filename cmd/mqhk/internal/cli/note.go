@@ -97,7 +97,7 @@ for a backup queue manager. See docs/guides/backups.md.`
 
 func (a *app) noteKindCommand(kind ledger.NoteKind, short, long string) *cobra.Command {
 	var source service.Source
-	request := platform.NoteRequest{Note: platform.Note{Kind: string(kind)}}
+	request := platform.NoteRequest{Kind: string(kind)}
 	cmd := &cobra.Command{
 		Use:   string(kind) + " TARGET [TEXT]",
 		Short: short,

@@ -111,7 +111,7 @@ func (m *Manager) authorityCommands(kinds []engine.Kind, opts DumpOptions) (line
 func (k *class) definitions(m *Manager, opts DumpOptions) (lines []string) {
 	objects := k.objects(m)
 	// The default object comes first, because the others inherit from it.
-	base := &engine.Object{Ref: engine.Ref{Kind: k.kind}}
+	base := &engine.Object{Kind: k.kind}
 	if i := slices.IndexFunc(objects, func(o *engine.Object) bool { return o.Name == k.defaultObject }); i >= 0 {
 		base = objects[i]
 		objects = slices.Insert(slices.Delete(objects, i, i+1), 0, base)

@@ -230,7 +230,7 @@ func (k *class) display(m *Manager, c *Call) error {
 			damaged = append(damaged, o.Name)
 		}
 	}
-	found := m.show(c, k.displayed, schema, k.describe(m, &engine.Object{Ref: engine.Ref{Kind: k.kind}}), objects)
+	found := m.show(c, k.displayed, schema, k.describe(m, &engine.Object{Kind: k.kind}), objects)
 	switch {
 	case c.Err != nil:
 		return c.Err

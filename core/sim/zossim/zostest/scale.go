@@ -112,8 +112,8 @@ func copyInPlace(v reflect.Value, oldName, newName string) {
 			copyInPlace(v.Index(i), oldName, newName)
 		}
 	case reflect.Struct:
-		for i := range v.NumField() {
-			copyInPlace(v.Field(i), oldName, newName)
+		for _, field := range v.Fields() {
+			copyInPlace(field, oldName, newName)
 		}
 	case reflect.Map:
 		m := reflect.MakeMap(v.Type())

@@ -285,7 +285,7 @@ func (s *scaffold) addModFiles(files map[string][]byte) error {
 		if info, ok := debug.ReadBuildInfo(); ok && module.CanonicalVersion(info.Main.Version) == info.Main.Version && info.Main.Version != "" {
 			version = info.Main.Version
 		}
-		files["go.mod"] = fmt.Appendf(nil, "module %s\n\ngo 1.26\n\nrequire %s %s\n", s.Module, sdkModule, version)
+		files["go.mod"] = fmt.Appendf(nil, "module %s\n\ngo 1.27\n\nrequire %s %s\n", s.Module, sdkModule, version)
 		return nil
 	}
 	checkout, sums, err := readModFiles(s.Checkout)

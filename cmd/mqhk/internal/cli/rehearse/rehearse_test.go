@@ -377,7 +377,7 @@ func TestLikeUsesImageSettings(t *testing.T) {
 }
 
 func TestRecommendation(t *testing.T) {
-	simple := policyResult{candidate: candidate{Policy: "simple"}, PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
+	simple := policyResult{Policy: "simple", PeakDiskBytes: 100, TypicalDiskBytes: 100, LogReadBytes: 10}
 	for _, test := range []struct {
 		other policyResult
 		want  string
@@ -395,7 +395,7 @@ func TestRecommendation(t *testing.T) {
 			t.Errorf("%+v: %s", test.other, got)
 		}
 	}
-	if got := (&result{Policies: []policyResult{{candidate: candidate{Policy: "failed"}, Stopped: true}}}).recommend(); got.Policy != "" {
+	if got := (&result{Policies: []policyResult{{Policy: "failed", Stopped: true}}}).recommend(); got.Policy != "" {
 		t.Error(got)
 	}
 }
@@ -403,8 +403,8 @@ func TestRecommendation(t *testing.T) {
 func TestBrowser(t *testing.T) {
 	testrun.Integration(t)
 	r := result{scenario: &scenario{Platform: mq.IBMi, Nights: 4}, Policies: []policyResult{
-		{candidate: candidate{Policy: "<img>"}, PeakDiskBytes: 4 << 20, DiskBytes: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{SegmentsRestored: 2}, {}}},
-		{candidate: candidate{Policy: "stopped"}, PeakDiskBytes: 1 << 20, DiskBytes: []int64{0, 0, 1 << 20}, Stopped: true, MessagesLost: 5, Recoveries: []recoveryResult{{MessagesLost: 5, Error: "AMQ7432"}}},
+		{Policy: "<img>", PeakDiskBytes: 4 << 20, DiskBytes: []int64{1 << 20, 4 << 20, 2 << 20, 0}, Recoveries: []recoveryResult{{SegmentsRestored: 2}, {}}},
+		{Policy: "stopped", PeakDiskBytes: 1 << 20, DiskBytes: []int64{0, 0, 1 << 20}, Stopped: true, MessagesLost: 5, Recoveries: []recoveryResult{{MessagesLost: 5, Error: "AMQ7432"}}},
 	}}
 	file := filepath.Join(t.TempDir(), "rehearsal.html")
 	tab := browser.Start(t, "file://"+file)

@@ -132,7 +132,7 @@ func (t *test) runPolicy(ctx context.Context, policy string, apply bool) (record
 			return record.Target{}, err
 		}
 	}
-	result, err := t.service.Run(ctx, service.RunRequest{Selection: service.Selection{Policies: []string{policy}}, Apply: apply})
+	result, err := t.service.Run(ctx, service.RunRequest{Policies: []string{policy}, Apply: apply})
 	if len(result.Targets) != 1 {
 		if err != nil {
 			return record.Target{}, err

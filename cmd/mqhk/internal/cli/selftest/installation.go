@@ -106,7 +106,7 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *reporter, o op
 	r.check("sample programs", h.samplesErr) // without a recovery, the test must not pass
 	r.isRestartRuleUntested = true
 	for i, s := range scenarios {
-		t := &test{manager: manager{host: h, name: fmt.Sprint(prefix, i+1)}, scenario: s, report: r}
+		t := &test{host: h, name: fmt.Sprint(prefix, i+1), scenario: s, report: r}
 		if err := t.configure(dir); err != nil {
 			r.check(s.name, err)
 		} else if ctx.Err() == nil {

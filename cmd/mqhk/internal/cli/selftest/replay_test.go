@@ -147,7 +147,7 @@ func replayTranscript(t *testing.T, r *reporter, text string) string {
 	site := r.app.Service()
 	site.ConfigPath = dir
 	site.StateDir = dir
-	selection := service.Selection{Source: service.Source{Transcript: path}, Policies: []string{"conservative"}}
+	selection := service.Selection{Transcript: path, Policies: []string{"conservative"}}
 	result, err := site.Plan(t.Context(), service.PlanRequest{Selection: selection})
 	checkSurvey(r, service.Survey{Target: recorded.Targets()[0], Transcript: recorded, Plans: result.Targets, PlanErr: err})
 

@@ -5,11 +5,10 @@ import (
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/record"
-	"github.com/mqhk/mqhk/agent/schedule"
 )
 
 func TestSkippedRunsAreCountedSeparately(t *testing.T) {
-	task := &daemon.Task{Entry: schedule.Entry{Name: "nightly/extents"}}
+	task := &daemon.Task{Name: "nightly/extents"}
 	var result agentResult
 	for _, outcome := range []record.Outcome{record.NotRun, record.Done, record.NotRun} {
 		result.add(daemon.ScheduledRun{Task: task}, record.Record{Run: record.Run{Outcome: outcome}})

@@ -236,8 +236,7 @@ func (a *app) runCL(ctx context.Context, e *sim.Estate, manager, user string, co
 		if printErr := a.Print(result); printErr != nil {
 			return printErr
 		}
-		var waiting *ibmisim.WaitError
-		if errors.As(err, &waiting) {
+		if waiting, ok := errors.AsType[*ibmisim.WaitError](err); ok {
 			return fmt.Errorf("job %s is waiting (MSGW): %w; reply with SNDRPY MSGKEY(%d) RPY(I or C)", job.Name, waiting, waiting.Key)
 		}
 		if err != nil {

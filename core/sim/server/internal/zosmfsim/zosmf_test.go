@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/server/internal/requestlog"
-	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -48,7 +47,7 @@ func newFixture(t *testing.T) *fixture {
 	e, err := sim.Create(t.Context(), dir, sim.Settings{Zone: "Europe/Berlin", Start: time.Date(2026, 3, 2, 8, 0, 0, 0, time.UTC), NoSync: true})
 	f.must(err)
 	for _, name := range []string{"QM01", "QM02"} {
-		f.must(e.Add(t.Context(), sim.ZOS{Spec: zossim.Spec{Name: name, LogSize: 256 << 10}}))
+		f.must(e.Add(t.Context(), sim.ZOS{Name: name, LogSize: 256 << 10}))
 	}
 	_, err = e.Console(t.Context(), "QM02", []byte(strings.Repeat("ARCHIVE LOG\n", 3)))
 	f.must(err)
