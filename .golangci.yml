@@ -330,6 +330,9 @@ linters:
       - path: ^agent/run/internal/perform/segments\.go$
         linters: [forbidigo]
         text: guard\.Permit
+      # age has deprecated X25519 keys in favour of post-quantum ones. Existing stores use X25519, so mqhk accepts and tests both.
+      - linters: [staticcheck]
+        text: 'SA1019: filippo\.io/age\.(ParseRecipients|GenerateX25519Identity) '
       - path: core/sim/zossim/db2_messages\.go # a simulated put or get cannot be canceled
         linters: [noctx, contextcheck]
       - path: ^agent/store/(directory|lock)\.go$ # a canceled write must still clean up; see timedFS
