@@ -46,12 +46,14 @@ const (
 )
 
 func activeAlarms(ctx context.Context, q querier) ([]Alarm, error) {
-	return readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) {
+	alarms, err := readBodies(ctx, q, "", activeAlarmSQL, func(a *Alarm, r row) {
+		convertAlarm(a)
 		a.ID = r.Seq
 		a.At = r.timestamp()
 		a.Code = cmp.Or(a.Code, finding.TaskFailed)
 		a.Object = cmp.Or(a.Object, a.Command)
 	})
+	return slices.DeleteFunc(alarms, isObsoleteAlarm), err
 }
 
 // ReplaceAlarms updates the alarms after an archive command has run, in one transaction.

@@ -44,7 +44,7 @@ func (l *Ledger) deletedLogs(ctx context.Context, target string) ([]agentstate.O
 // otherPrefixes returns the rows of [agentstate.OtherPrefixesQuery], from the latest runs on the
 // other z/OS targets that are not retired.
 func (l *Ledger) otherPrefixes(ctx context.Context, target string) ([]agentstate.Observation, error) {
-	watches, err := queryWatches(ctx, l.db, "SELECT target, body FROM watch WHERE body LIKE ?", `%"`+string(mq.ZOS)+`"%`)
+	watches, err := queryWatches(ctx, l.state, "SELECT target, body FROM watch WHERE body LIKE ?", `%"`+string(mq.ZOS)+`"%`)
 	if err != nil {
 		return nil, err
 	}

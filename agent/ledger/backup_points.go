@@ -31,7 +31,7 @@ func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManage
 // backupPoints returns the backup points of a target as rows of its history.
 func (l *Ledger) backupPoints(ctx context.Context, target string) ([]agentstate.Observation, error) {
 	var history []agentstate.Observation
-	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+	err := forEachRow(ctx, l.state, func(rows *sql.Rows) error {
 		var body []byte
 		if err := rows.Scan(&body); err != nil {
 			return err

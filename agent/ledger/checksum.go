@@ -18,6 +18,9 @@ type Checksum struct {
 	IsDocument  bool   `json:"is_document,omitempty"`
 	Bytes       int64  `json:"bytes"`
 	SHA256      string `json:"sha256"`
+	// IsMigrated means that the fields come from the audit log, and not from the manifest. Incarnation
+	// is then only the lineage, or empty, and an extent has no times.
+	IsMigrated bool `json:"is_migrated,omitempty"`
 }
 
 // RecordChecksum records a copy of the queue manager. The record outlives the copy, and expires
@@ -49,7 +52,7 @@ func (l *Ledger) readChecksums(ctx context.Context, queueManager string, segment
 		return nil, err
 	}
 	found := map[string][]Checksum{}
-	err = forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+	err = forEachRow(ctx, l.state, func(rows *sql.Rows) error {
 		var body []byte
 		if err := rows.Scan(&body); err != nil {
 			return err
@@ -60,7 +63,7 @@ func (l *Ledger) readChecksums(ctx context.Context, queueManager string, segment
 		}
 		found[c.Segment] = append(found[c.Segment], c)
 		return nil
-	}, "SELECT body FROM checksum WHERE queue_manager = ? AND segment IN (SELECT value FROM "+l.arrayElements()+") ORDER BY seq", queueManager, string(names))
+	}, "SELECT body FROM checksum WHERE queue_manager = ? AND segment IN (SELECT value FROM "+l.state.arrayElements+") ORDER BY seq", queueManager, string(names))
 	return found, err
 }
 

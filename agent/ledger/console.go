@@ -14,7 +14,7 @@ const consoleRetention = 35 * 24 * time.Hour
 // ConsoleExcerpt returns what was last saved of a z/OS console log, or nil.
 func (l *Ledger) ConsoleExcerpt(ctx context.Context, name string) ([]byte, error) {
 	var body []byte
-	err := l.db.QueryRowContext(ctx, "SELECT body FROM console_excerpt WHERE name = ?", name).Scan(&body)
+	err := l.state.QueryRowContext(ctx, "SELECT body FROM console_excerpt WHERE name = ?", name).Scan(&body)
 	if errors.Is(err, sql.ErrNoRows) {
 		return nil, nil
 	}

@@ -118,12 +118,16 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	roles := map[string]func(*Ledger) error{"work": childWork, "claim": childClaim}
+	roles := map[string]func(*Ledger) error{"work": childWork, "claim": childClaim, "migrate": nil}
 	runRole, ok := roles[os.Getenv(childRoleEnv)]
 	if !ok {
 		os.Exit(m.Run())
 	}
-	l, err := Open(context.Background(), os.Getenv(childDirEnv), Options{URL: os.Getenv(childURLEnv)})
+	options := Options{URL: os.Getenv(childURLEnv)}
+	if runRole == nil {
+		pauseMigration(&options)
+	}
+	l, err := Open(context.Background(), os.Getenv(childDirEnv), options)
 	if err == nil {
 		err = runRole(l)
 	}
@@ -207,8 +211,8 @@ type child struct {
 	out *bufio.Scanner
 }
 
-// startChild starts a child process on the ledger in dir. role is "work" for childWork or
-// "claim" for childClaim.
+// startChild starts a child process on the ledger in dir. role is "work" for childWork,
+// "claim" for childClaim or "migrate" for pauseMigration.
 func startChild(t *testing.T, role, dir string) *child {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

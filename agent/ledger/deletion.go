@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -235,6 +236,9 @@ func (t *auditTrail) addOutcomes(r row) error {
 		if a.Kind == sdk.KindArchive && o.Store != "" {
 			t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}] = o.Store
 		}
+		if a.Kind == sdk.KindSaveDocument && a.saved.Store == "" && o.Store != "" { // no row names the version
+			a.saved = SavedDocument{Store: o.Store, Version: a.Object}
+		}
 		if isFinal(o.State) {
 			delete(t.open, o.Intent)
 		}
@@ -253,6 +257,7 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 			common.Time = started.UTC()
 			list = append(list, prunedCopies(common, task)...)
 		}
+		sizes := segmentSizes(task)
 		for _, a := range t.byRun[run.ID] {
 			if a.target != task.Name || a.task != task.Policy+"/"+task.Task {
 				continue
@@ -261,7 +266,7 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 			common.Reason = a.Reason
 			switch a.Kind {
 			case sdk.KindDelete:
-				list = append(list, deletedSegment(common, a)...)
+				list = append(list, deletedSegment(common, a, sizes[a.Segment])...)
 			case sdk.KindDeleteFile:
 				list = append(list, deletedFiles(common, a, task)...)
 			default:
@@ -272,6 +277,15 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 	return list
 }
 
+// segmentSizes returns the sizes in a record, for the intents that lack them.
+func segmentSizes(task record.Target) map[recovery.SegmentID]int64 {
+	sizes := make(map[recovery.SegmentID]int64, len(task.Segments))
+	for _, s := range task.Segments {
+		sizes[recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}] = s.Bytes
+	}
+	return sizes
+}
+
 // knownSize returns nil for 0, because no segment or copy is empty.
 func knownSize(bytes int64) *int64 {
 	if bytes == 0 {
@@ -280,7 +294,7 @@ func knownSize(bytes int64) *int64 {
 	return &bytes
 }
 
-func deletedSegment(d Deletion, a *intendedAction) []Deletion {
+func deletedSegment(d Deletion, a *intendedAction, sizeInRecord int64) []Deletion {
 	if !isFinal(a.state) {
 		d.Outcome = sdk.Unknown
 	} else if a.state != sdk.Done {
@@ -291,7 +305,7 @@ func deletedSegment(d Deletion, a *intendedAction) []Deletion {
 	}
 	d.Kind = DeletedSegment
 	d.Object = a.Segment.String()
-	d.Bytes = knownSize(a.details.Bytes)
+	d.Bytes = knownSize(cmp.Or(a.details.Bytes, sizeInRecord))
 	if a.details.Store != "" {
 		d.CopyStore = a.details.Store
 		d.CopyName = a.Segment.String()

@@ -60,6 +60,12 @@ func decompress(compressed []byte) ([]byte, error) {
 	return body, nil
 }
 
+// storedRecord is the body of the audit log rows with which a run begins and finishes.
+type storedRecord struct {
+	record.Record
+	LedgerVersion int `json:"ledger_version"` // of the mqhk that wrote it; absent before version 10
+}
+
 // encodeRecord returns a run record as compressed JSON, the body of its audit log row.
 func encodeRecord(rec record.Record) ([]byte, error) {
 	body, err := compressOutput(func(w io.Writer) error { return writeRecord(w, rec) })
@@ -74,7 +80,7 @@ func encodeRecord(rec record.Record) ([]byte, error) {
 func writeRecord(w io.Writer, rec record.Record) error {
 	// A field of the outer struct hides the list with the same key.
 	type recordHead struct {
-		record.Record
+		storedRecord
 		Targets struct{} `json:"targets,omitzero"`
 	}
 	type targetHead struct {
@@ -83,7 +89,7 @@ func writeRecord(w io.Writer, rec record.Record) error {
 		Actions  struct{} `json:"actions,omitzero"`
 	}
 	out := &jsonWriter{out: bufio.NewWriter(w)}
-	out.openObject(recordHead{Record: rec})
+	out.openObject(recordHead{storedRecord: storedRecord{rec, newestVersion()}})
 	writeList(out, "targets", rec.Targets, func(t *record.Target) {
 		out.openObject(targetHead{Target: *t})
 		writeList(out, "segments", t.Segments, func(s *record.Segment) { out.value(s) })
@@ -137,18 +143,18 @@ func writeList[T any](w *jsonWriter, key string, list []T, write func(*T)) {
 	w.text("]")
 }
 
-// decodeRecord decodes a record and rejects an unknown schema.
-func decodeRecord(compressed []byte) (record.Record, error) {
+// decodeRecord decodes a record as it was written, and rejects an unknown schema.
+func decodeRecord(compressed []byte) (storedRecord, error) {
 	body, err := decompress(compressed)
 	if err != nil {
-		return record.Record{}, fmt.Errorf("reading a record: %w", err)
+		return storedRecord{}, fmt.Errorf("reading a record: %w", err)
 	}
-	var rec record.Record
+	var rec storedRecord
 	if err := json.Unmarshal(body, &rec); err != nil {
-		return record.Record{}, fmt.Errorf("reading a record: %w", err)
+		return storedRecord{}, fmt.Errorf("reading a record: %w", err)
 	}
 	if rec.Schema != record.Schema {
-		return record.Record{}, fmt.Errorf("reading a record: its schema is %q, not %q", rec.Schema, record.Schema)
+		return storedRecord{}, fmt.Errorf("reading a record: its schema is %q, not %q", rec.Schema, record.Schema)
 	}
 	return rec, nil
 }

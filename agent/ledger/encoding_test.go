@@ -23,7 +23,7 @@ func TestRecordIsWrittenAsPackageJSONWould(t *testing.T) {
 		if err := writeRecord(&got, rec); err != nil {
 			t.Fatal(err)
 		}
-		want, err := json.Marshal(rec)
+		want, err := json.Marshal(storedRecord{rec, newestVersion()})
 		if err != nil {
 			t.Fatal(err)
 		}

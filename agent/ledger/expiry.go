@@ -157,7 +157,7 @@ func (w *writeTx) deleteExpired(e expiry, seqs []int64) error {
 		text string
 		arg  any
 	}{
-		{"DELETE FROM audit_log WHERE seq IN (SELECT CAST(value AS BIGINT) FROM " + w.ledger.arrayElements() + ")", string(list)},
+		{"DELETE FROM audit_log WHERE seq IN (SELECT CAST(value AS BIGINT) FROM " + w.ledger.dialect.arrayElements + ")", string(list)},
 		{"DELETE FROM run_target WHERE run IN (SELECT id" + expiredRuns + ")", e.Through},
 		{"DELETE" + expiredRuns, e.Through},
 		{"DELETE FROM scheduled_run AS s WHERE at < ? AND at < " + lastDoneSQL, toNanos(e.Before)},

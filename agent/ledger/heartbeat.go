@@ -119,9 +119,6 @@ func (w *writeTx) putAgent(a Agent) error {
 	if err != nil {
 		return err
 	}
-	if err := w.ensureTable("agent_config", "id TEXT PRIMARY KEY, body TEXT NOT NULL"); err != nil {
-		return err
-	}
 	body, err := json.Marshal(a.Config)
 	if err != nil {
 		return err
@@ -137,11 +134,7 @@ func (w *writeTx) deleteAgents(agents []Agent) error {
 			return err
 		}
 	}
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, "agent_config")
-	if err != nil || !exists {
-		return err
-	}
-	_, err = w.exec("DELETE FROM agent_config WHERE id NOT IN (SELECT id FROM agent)")
+	_, err := w.exec("DELETE FROM agent_config WHERE id NOT IN (SELECT id FROM agent)")
 	return err
 }
 
@@ -166,7 +159,7 @@ func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 	if err != nil {
 		return nil, fmt.Errorf("reading the agents: %w", err)
 	}
-	agents, _, err := l.readAgents(ctx, l.db, now)
+	agents, _, err := l.readAgents(ctx, l.state, now)
 	if err != nil {
 		return nil, fmt.Errorf("reading the agents: %w", err)
 	}
@@ -175,7 +168,7 @@ func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 
 // readAgents returns the result of [Ledger.Agents], and the agents that are no longer listed.
 func (l *Ledger) readAgents(ctx context.Context, q querier, now time.Time) (listed, forgotten []Agent, err error) {
-	all, err := l.queryAgents(ctx, q, now)
+	all, err := queryAgents(ctx, q, now)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -201,15 +194,8 @@ func (l *Ledger) readAgents(ctx context.Context, q querier, now time.Time) (list
 	return listed, forgotten, nil
 }
 
-func (l *Ledger) queryAgents(ctx context.Context, q querier, now time.Time) ([]Agent, error) {
-	hasConfigs, err := l.hasTable(ctx, q, "agent_config")
-	if err != nil {
-		return nil, err
-	}
-	configSQL := "'{}'"
-	if hasConfigs {
-		configSQL = "coalesce((SELECT body FROM agent_config c WHERE c.id = agent.id), '{}')"
-	}
+func queryAgents(ctx context.Context, q querier, now time.Time) ([]Agent, error) {
+	const configSQL = "coalesce((SELECT body FROM agent_config c WHERE c.id = agent.id), '{}')"
 	scan := func(rows *sql.Rows) (Agent, error) {
 		var a Agent
 		var started, seen int64

@@ -31,7 +31,8 @@ type TargetSummary struct {
 	Target, Task, Policy string
 	Observed             time.Time // by the target's clock; zero if nothing was observed
 	Succeeded            bool      // see [record.Record.IsSuccess]
-	Totals               record.Totals
+	// Totals are as the run has recorded them, and serve to find runs. Take figures from [Ledger.Run].
+	Totals record.Totals
 }
 
 // Filter selects runs. The zero value selects all.
@@ -175,11 +176,11 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, sqlite.Classify(err))
 	}
-	rec, err := decodeRecord(body)
+	stored, err := decodeRecord(body)
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, err)
 	}
-	return rec, nil
+	return l.convertRecord(ctx, stored)
 }
 
 // querySummaries runs a query that selects runColumns and returns a Summary, including

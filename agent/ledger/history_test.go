@@ -193,7 +193,7 @@ func FuzzDecodeRecord(f *testing.F) {
 		if err != nil {
 			return
 		}
-		reencoded, err := encodeRecord(r)
+		reencoded, err := encodeRecord(r.Record)
 		must(t, err)
 		if _, err := decodeRecord(reencoded); err != nil {
 			t.Error(err)

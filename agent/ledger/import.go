@@ -70,7 +70,7 @@ func (l *Ledger) checkImported(ctx context.Context, dir string) error {
 	if errors.Is(err, ErrNotExist) {
 		return nil
 	}
-	if len(entries) > 0 && l.version > 0 {
+	if len(entries) > 0 && !l.isEmpty {
 		entries, err = missingEntries(ctx, l.db, entries)
 	}
 	if err == nil && len(entries) > 0 {
@@ -88,7 +88,7 @@ func readLocalEntries(ctx context.Context, dir string, forImport bool) (entries 
 			err = fmt.Errorf("reading the SQLite ledger in %s: %w; %s", dir, sqlite.Classify(err), moveAdvice)
 		}
 	}()
-	db, err := sqlite.OpenReadOnly(ctx, dir, sqlite.Options{})
+	db, err := sqlite.OpenReadOnly(ctx, dir, Options{}.sqliteOptions())
 	if err != nil {
 		return nil, err
 	}

@@ -115,7 +115,7 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []sdk.Action) err
 	firstID := intentID(seq, 0)
 	// SQLite needs "WHERE true" to parse an ON CONFLICT clause after a SELECT.
 	added, err := w.exec(`INSERT INTO open_intent (id, target, task, epoch, action, state)
-		SELECT ? + key, ?, ?, ?, value, '' FROM `+w.ledger.arrayElements()+` WHERE true
+		SELECT ? + key, ?, ?, ?, value, '' FROM `+w.ledger.dialect.arrayElements+` WHERE true
 		ON CONFLICT (target, task, epoch, action) DO NOTHING`, firstID, run.Target, run.Task, lease.epoch, string(idsJSON))
 	if err != nil || added == int64(len(actions)) {
 		return err
@@ -124,7 +124,7 @@ func (w *writeTx) indexIntent(lease *Lease, seq int64, actions []sdk.Action) err
 	// error message.
 	var duplicate string
 	err = w.tx.QueryRowContext(w.ctx, `SELECT action FROM open_intent
-		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM `+w.ledger.arrayElements()+`) ORDER BY id`,
+		WHERE target = ? AND task = ? AND epoch = ? AND id < ? AND action IN (SELECT value FROM `+w.ledger.dialect.arrayElements+`) ORDER BY id`,
 		run.Target, run.Task, lease.epoch, firstID, string(idsJSON)).Scan(&duplicate)
 	if err != nil {
 		return err

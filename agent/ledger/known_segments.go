@@ -48,7 +48,7 @@ func (l *Ledger) RecordKnownSegments(ctx context.Context, target string, inv rec
 // knownSegments returns those of a target, by queue manager.
 func (l *Ledger) knownSegments(ctx context.Context, target string) (map[string][]recovery.KnownSegment, error) {
 	byManager := map[string][]recovery.KnownSegment{}
-	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+	err := forEachRow(ctx, l.state, func(rows *sql.Rows) error {
 		var manager string
 		var body []byte
 		if err := rows.Scan(&manager, &body); err != nil {

@@ -127,9 +127,9 @@ func (l *Ledger) RunAt(ctx context.Context, seq int64) (record.Record, error) {
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return record.Record{}, fmt.Errorf("reading audit log row %d: %w", seq, sqlite.Classify(err))
 	}
-	rec, err := decodeRecord(body)
+	stored, err := decodeRecord(body)
 	if err != nil {
 		return record.Record{}, fmt.Errorf("audit log row %d: %w: %w", seq, ErrNoRun, err)
 	}
-	return rec, nil
+	return l.convertRecord(ctx, stored)
 }

@@ -7,8 +7,11 @@
 // checks them against it. Only [Ledger.Expire] deletes rows.
 //
 // The database is an SQLite file or, with Options.URL, a PostgreSQL database that several
-// hosts share. The SQL in this package must run on both; shared.go has the differences.
+// hosts share. The SQL in this package must run on both; dialect.go has the differences.
 // See docs/development/decisions/0017-postgresql.md.
+//
+// A ledger of any earlier version can be opened. Its tables are changed by the migrations in
+// migrations.go, and the rows of its audit log are converted in old_records.go as they are read.
 //
 // Before a run changes a target, it claims a [Lease] and records an intent, which lists
 // the actions that it is about to perform. After a crash, the intents without an outcome
@@ -25,7 +28,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"sync/atomic"
 	"time"
 
@@ -69,10 +71,12 @@ type Options struct {
 
 	pragmas       []string         // additional pragmas, for tests
 	databaseClock func() time.Time // replaces the clock of PostgreSQL, for tests
+
+	beforeMigrationCommit func() // for tests
 }
 
 func (o Options) sqliteOptions() sqlite.Options {
-	return sqlite.Options{BusyTimeout: o.BusyTimeout, Pragmas: o.pragmas}
+	return sqlite.Options{NewestVersion: newestVersion(), BusyTimeout: o.BusyTimeout, Pragmas: o.pragmas}
 }
 
 // Ledger is an open ledger. It is safe for concurrent use by goroutines and by
@@ -80,20 +84,20 @@ func (o Options) sqliteOptions() sqlite.Options {
 // locks and shared memory do not work across hosts.
 type Ledger struct {
 	db        *sql.DB
-	location  string // see Location
+	dialect   *dialect // of db
+	state     database // from which the [stateTables] are read outside a write transaction
+	location  string   // see Location
 	shared    bool
 	hostID    HostID // set if shared
 	clock     func() time.Time
 	head      headFile
 	readOnly  bool
 	diskFull  bool          // OpenReadOnly found the file system full
-	version   int           // schema version of a shared ledger; 0 if the database is empty
+	isEmpty   bool          // a shared database that was opened for reading has no tables
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 
 	path string      // of a writable SQLite database; see CheckFile
 	file os.FileInfo // of path, when it was opened
-
-	knownTables sync.Map // see hasTable
 
 	retention time.Duration
 	verified  atomic.Pointer[int64] // the next value for the table verified, or nil
@@ -101,6 +105,8 @@ type Ledger struct {
 	outages       func() int64     // set if shared
 	fullErrors    atomic.Int64     // see TemporaryFailures
 	databaseClock func() time.Time // see Options
+
+	beforeMigrationCommit func() // see Options
 }
 
 func newLedger(db *sql.DB, dir string, options Options) *Ledger {
@@ -108,11 +114,15 @@ func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 		db: db, location: Location(dir, options.URL), shared: options.URL != "", clock: options.Clock, databaseClock: options.databaseClock,
 		head: headFile{fsys.Dir(dir), headFileName}, writeLock: make(chan struct{}, 1), retention: cmp.Or(options.Retention, DefaultRetention),
 	}
+	l.beforeMigrationCommit = options.beforeMigrationCommit
+	l.dialect = sqliteDialect
 	if l.shared {
+		l.dialect = postgresDialect
 		l.head.name = sharedHeadFileName
 		l.hostID.Name, _ = os.Hostname() // as in the records, even if that is empty
 		l.hostID.Dir, _ = filepath.Abs(dir)
 	}
+	l.state = database{db, l.dialect}
 	if options.Head != "" {
 		l.head = headFile{fsys.Dir(filepath.Dir(options.Head)), filepath.Base(options.Head)}
 	}
@@ -122,7 +132,7 @@ func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 	return l
 }
 
-// Open opens the ledger in dir. If necessary it
+// Open opens the ledger in dir, and migrates it if it has an earlier version. If necessary it
 // creates dir with mode 0700 and the files with mode 0600. It rejects a directory
 // that belongs to or is writable by another user.
 func Open(ctx context.Context, dir string, options Options) (*Ledger, error) {
@@ -140,7 +150,13 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	if err := checkNeverShared(dir); err != nil {
 		return nil, err
 	}
-	db, err := sqlite.Open(ctx, dir, options.sqliteOptions(), func(db *sql.DB) error { return newLedger(db, dir, options).startAuditLog(ctx) })
+	db, err := sqlite.Open(ctx, dir, options.sqliteOptions(), func(db *sql.DB) error {
+		created := newLedger(db, dir, options)
+		if err := created.migrate(ctx); err != nil {
+			return err
+		}
+		return created.startAuditLog(ctx)
+	})
 	if err != nil {
 		return nil, err
 	}
@@ -151,6 +167,9 @@ func open(ctx context.Context, dir string, options Options) (*Ledger, error) {
 		return nil, errors.Join(err, l.Close())
 	}
 	l.file = info
+	if err := l.migrate(ctx); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	if err := l.head.initialize(ctx, l); err != nil {
 		return nil, errors.Join(err, l.Close())
 	}
@@ -170,7 +189,8 @@ func (l *Ledger) startAuditLog(ctx context.Context) error {
 
 // OpenReadOnly opens the ledger in dir for reading; other processes may write to it
 // meanwhile. It returns ErrNotExist if there is no ledger.
-// Methods that write return ErrReadOnly.
+// Methods that write return ErrReadOnly. A ledger of an earlier version is not changed, but
+// is read as if it had been migrated.
 func OpenReadOnly(ctx context.Context, dir string, options Options) (*Ledger, error) {
 	l, err := openReadOnly(ctx, dir, options)
 	if err != nil {
@@ -193,6 +213,9 @@ func openReadOnly(ctx context.Context, dir string, options Options) (*Ledger, er
 	l := newLedger(db.DB, filepath.Clean(dir), options)
 	l.readOnly = true
 	l.diskFull = db.DiskFull
+	if err := l.migrateInMemory(ctx); err != nil {
+		return nil, errors.Join(err, l.Close())
+	}
 	return l, nil
 }
 
@@ -228,36 +251,9 @@ func (l *Ledger) Location() string { return l.location }
 
 // Close closes the ledger. Leases that were not released are left to expire.
 func (l *Ledger) Close() error {
-	if err := l.db.Close(); err != nil {
+	// Unless the state is in memory, that closes one database twice, which is allowed.
+	if err := errors.Join(l.db.Close(), l.state.Close()); err != nil {
 		return fmt.Errorf("closing the ledger in %s: %w", l.location, sqlite.Classify(err))
 	}
 	return nil
-}
-
-// ensureTable creates a table that is not in the schema, or was not when the ledger was created. The
-// schema version stays the same, because the previous mqhk on another host can ignore the table.
-func (w *writeTx) ensureTable(name, columns string) error {
-	exists, err := w.ledger.hasTable(w.ctx, w.tx, name)
-	if err != nil || exists {
-		return err
-	}
-	_, err = w.exec("CREATE TABLE " + name + " (" + columns + ")")
-	return err
-}
-
-// hasTable reports whether the ledger has a table that is created by the first write to it.
-func (l *Ledger) hasTable(ctx context.Context, q querier, name string) (bool, error) {
-	if _, exists := l.knownTables.Load(name); exists {
-		return true, nil
-	}
-	query := "SELECT count(*) > 0 FROM sqlite_schema WHERE name = '" + name + "'"
-	if l.shared {
-		query = "SELECT to_regclass('" + name + "') IS NOT NULL"
-	}
-	var exists bool
-	err := q.QueryRowContext(ctx, query).Scan(&exists)
-	if exists {
-		l.knownTables.Store(name, true)
-	}
-	return exists, err
 }

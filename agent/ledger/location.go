@@ -54,7 +54,7 @@ func (l *Ledger) OtherLogLocations(ctx context.Context, target string) ([]LogLoc
 }
 
 func (l *Ledger) readLocations(ctx context.Context, condition, arg string) ([]LogLocation, error) {
-	found, err := queryAll(ctx, l.db, scanLocation, "SELECT body FROM log_location WHERE "+condition+" ORDER BY target", arg)
+	found, err := queryAll(ctx, l.state, scanLocation, "SELECT body FROM log_location WHERE "+condition+" ORDER BY target", arg)
 	if err != nil {
 		return nil, fmt.Errorf("reading the locations of logs: %w", sqlite.Classify(err))
 	}

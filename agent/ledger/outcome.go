@@ -42,6 +42,9 @@ func scanOutcomes(rows *sql.Rows) (row, []outcome, error) {
 	if err := json.Unmarshal(r.Body, &body); err != nil {
 		return row{}, nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
 	}
+	for i := range body.Outcomes {
+		convertOutcome(&body.Outcomes[i])
+	}
 	return r, body.Outcomes, nil
 }
 

@@ -33,6 +33,7 @@ func newScenario(t *testing.T) (*scenario, context.Context) {
 		s.faults = &faultyDatabase{driver: s.db.Driver(), path: s.path}
 		must(t, s.db.Close())
 		s.db = sql.OpenDB(s.faults)
+		s.state.DB = s.db
 	}
 	t.Cleanup(func() { assertGolden(t, t.Name()+".txt", s.output.String()) })
 	return s, t.Context()
@@ -41,7 +42,6 @@ func newScenario(t *testing.T) (*scenario, context.Context) {
 func (s *scenario) do(step func() error) {
 	s.t.Helper()
 	for n := 1; s.faults != nil; n++ {
-		s.knownTables.Clear()
 		s.faults.calls = 0
 		s.faults.failing = n
 		err := step()

@@ -124,7 +124,7 @@ func (w *writeTx) acquireLease(lease *Lease) error {
 	lease.epoch = epoch + 1
 	lease.until = w.now.Add(run.TTL)
 	lease.TakenFrom = holder
-	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until) VALUES (?, ?, ?, ?, ?)
+	_, err = w.exec(`INSERT INTO lease (target, task, epoch, holder, until, checks_version) VALUES (?, ?, ?, ?, ?, 1)
 		ON CONFLICT (target, task) DO UPDATE SET epoch = excluded.epoch, holder = excluded.holder, until = excluded.until`,
 		run.Target, run.Task, lease.epoch, run.Holder, toNanos(w.leaseNow.Add(run.TTL)))
 	return err

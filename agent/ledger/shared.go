@@ -34,7 +34,7 @@ func (l *Ledger) TemporaryFailures() int64 {
 }
 
 func (o Options) postgresOptions(readOnly bool) postgres.Options {
-	return postgres.Options{URL: o.URL, LockTimeout: o.BusyTimeout, ReadOnly: readOnly}
+	return postgres.Options{URL: o.URL, LockTimeout: o.BusyTimeout, ReadOnly: readOnly, NewestVersion: newestVersion()}
 }
 
 // openShared opens a shared ledger, and creates it unless readOnly is set.
@@ -65,14 +65,14 @@ func connectShared(ctx context.Context, dir string, options Options, readOnly bo
 	}
 	l := newLedger(db.DB, dir, options)
 	l.readOnly = readOnly
-	l.version = db.Version
+	l.isEmpty = db.Version == 0
 	l.outages = db.Outages
 	return l, nil
 }
 
 func (l *Ledger) initializeShared(ctx context.Context) error {
 	var tip chainTip
-	if l.version > 0 {
+	if !l.isEmpty {
 		var err error
 		tip, err = readTip(ctx, l.db)
 		if err != nil {
@@ -89,8 +89,12 @@ func (l *Ledger) initializeShared(ctx context.Context) error {
 		}
 		return ErrNotExist
 	case l.readOnly:
-		return nil
-	case tip.Seq == 0:
+		return l.migrateInMemory(ctx)
+	}
+	if err := l.migrate(ctx); err != nil {
+		return err
+	}
+	if tip.Seq == 0 {
 		if err := l.startAuditLog(ctx); err != nil {
 			return err
 		}
@@ -163,15 +167,6 @@ func checkNoMismatch(ctx context.Context, q querier) error {
 		return err
 	}
 	return &IntegrityError{replaced: true, Detail: string(report)}
-}
-
-// arrayElements returns an SQL table expression with a row for each element of the JSON
-// array in its one parameter. The columns are key, the index, and value.
-func (l *Ledger) arrayElements() string {
-	if l.shared {
-		return "(SELECT ordinality - 1 AS key, value FROM json_array_elements_text(?) WITH ORDINALITY) AS elements"
-	}
-	return "json_each(?)"
 }
 
 // IsTemporary reports whether an operation has failed because the ledger was unavailable, busy or full.

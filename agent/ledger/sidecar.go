@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"bytes"
 	"crypto/rand"
 	"encoding/json"
 	"errors"
@@ -22,6 +23,8 @@ import (
 // Holds and notes are merged by their keys. An entry is active if any side has it and no
 // side has ended it, so the order of merges does not matter.
 type Sidecar struct {
+	// Version is the format of the file. [Sidecar.Encode] sets it, and [ParseSidecar] clears it.
+	Version int `json:"version,omitempty"`
 	// Lineage identifies a Multiplatforms log by its QMID and timelines.
 	Lineage string `json:"lineage,omitempty"`
 	// Points has the extent of each kind of recovery point, as last seen before a deletion,
@@ -50,6 +53,23 @@ type Ending struct {
 	At time.Time `json:"at,omitzero"`
 }
 
+// sidecarVersion is the format that this mqhk writes. Raise it with every new key or meaning, because
+// mqhk drops the keys that it does not know when it writes the file.
+//
+// A file without a version has format 1. It may once have had a later format: mqhk 0.6.0 and earlier
+// ignore the version, and drop it together with any later keys.
+const sidecarVersion = 1
+
+// NewerSidecarError reports a sidecar file whose format this mqhk does not know. The file may protect
+// log in a way that this mqhk cannot see.
+type NewerSidecarError struct {
+	Version int
+}
+
+func (e *NewerSidecarError) Error() string {
+	return fmt.Sprintf("it has version %d, but this mqhk supports up to %d", e.Version, sidecarVersion)
+}
+
 // The limits of a sidecar file leave room for daily notes over ten years.
 const (
 	maxSidecarBytes   = 1 << 20
@@ -68,11 +88,18 @@ const maxRuns = 50
 func newKey() string { return rand.Text()[:16] }
 
 // ParseSidecar parses a sidecar file, and rejects values that no ledger would have recorded.
-// A nil content stands for a file that does not exist.
+// A nil content stands for a file that does not exist. It returns a *NewerSidecarError for a
+// file of a later format, whatever else that file contains.
 func ParseSidecar(content []byte) (Sidecar, error) {
 	var s Sidecar
 	if content == nil {
 		return s, nil
+	}
+	var header struct {
+		Version int `json:"version"`
+	}
+	if json.Unmarshal(content, &header) == nil && header.Version > sidecarVersion {
+		return s, &NewerSidecarError{header.Version}
 	}
 	if len(content) > maxSidecarBytes {
 		return s, fmt.Errorf("it has more than %d bytes", maxSidecarBytes)
@@ -80,6 +107,7 @@ func ParseSidecar(content []byte) (Sidecar, error) {
 	if err := jsonlimit.Unmarshal(content, &s, maxSidecarEntries); err != nil {
 		return Sidecar{}, err
 	}
+	s.Version = 0
 	s.clearLocalFields()
 	if err := s.validate(); err != nil {
 		return Sidecar{}, err
@@ -134,6 +162,7 @@ func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 	s.Ended = s.Ended[max(0, len(s.Ended)-maxEnded):]
 	s.Endings = maps.Clone(s.Endings)
 	maps.DeleteFunc(s.Endings, func(key string, _ Ending) bool { return !slices.Contains(s.Ended, key) })
+	s.Version = sidecarVersion
 	content, err := json.MarshalIndent(s, "", " ")
 	if err != nil {
 		return nil, err
@@ -143,6 +172,12 @@ func (s Sidecar) Encode(now time.Time) ([]byte, error) {
 		return nil, fmt.Errorf("%w; end the holds and notes that are no longer needed", err)
 	}
 	return content, nil
+}
+
+// IsEmptySidecar reports whether a result of [Sidecar.Encode] has nothing but the version.
+func IsEmptySidecar(content []byte) bool {
+	empty, err := Sidecar{}.Encode(time.Time{})
+	return err == nil && bytes.Equal(content, empty)
 }
 
 // dropIdleEntries removes the holds that have expired at now, and the notes that keep no log.

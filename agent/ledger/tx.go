@@ -61,6 +61,9 @@ func (l *Ledger) runTx(ctx context.Context, fn func(*writeTx) error) error {
 		return err
 	}
 	defer rollback(tx)
+	if _, err := l.dialect.readVersion(ctx, tx); err != nil { // a newer mqhk may have migrated the ledger since it was opened
+		return err
+	}
 	leaseNow, err := l.leaseTime(ctx, tx, now)
 	if err != nil {
 		return err

@@ -253,15 +253,22 @@ func newIndexBuilder() *indexBuilder {
 	return &indexBuilder{map[string]uint64{}, maphash.MakeSeed(), map[int64]intentRow{}}
 }
 
+// hashTarget leaves out the column "succeeded". It is not a fact of the record, but a judgement by
+// the rules of the mqhk that made the run, and only the daily summary counts it.
+func (b *indexBuilder) hashTarget(t positionedTarget) uint64 {
+	t.succeeded = false
+	return maphash.Comparable(b.seed, t)
+}
+
 // add applies one audit log row.
 func (b *indexBuilder) add(r row) error {
 	switch r.Kind {
 	case kindBegin, kindFinish:
-		rec, err := decodeRecord(r.Body)
+		stored, err := decodeRecord(r.Body)
 		if err != nil {
 			return err
 		}
-		run, targets, err := indexRowsOf(rec)
+		run, targets, err := indexRowsOf(stored.Record)
 		if err != nil {
 			return err
 		}
@@ -274,7 +281,7 @@ func (b *indexBuilder) add(r row) error {
 		}
 		sum := maphash.Comparable(b.seed, run)
 		for position, target := range targets {
-			sum += maphash.Comparable(b.seed, positionedTarget{target, position, run.beginSeq})
+			sum += b.hashTarget(positionedTarget{target, position, run.beginSeq})
 		}
 		b.runs[run.id] = sum
 	case kindIntent:
@@ -351,7 +358,7 @@ func (b *indexBuilder) subtractStoredRuns(ctx context.Context, q querier) error 
 		var id string
 		var target positionedTarget
 		err := target.scan(rows, &id, &target.position, &target.beginSeq)
-		b.runs[id] -= maphash.Comparable(b.seed, target)
+		b.runs[id] -= b.hashTarget(target)
 		return err
 	}, "SELECT "+targetColumns+", t.run, t.position, t.begin_seq FROM run_target t")
 }

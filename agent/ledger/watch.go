@@ -14,12 +14,12 @@ import (
 // Watches returns the watch of every target, by name. Watches are not
 // part of the audit log, and do not expire.
 func (l *Ledger) Watches(ctx context.Context) (map[string]record.Watch, error) {
-	return queryWatches(ctx, l.db, "SELECT target, body FROM watch")
+	return queryWatches(ctx, l.state, "SELECT target, body FROM watch")
 }
 
 // RetiredWatches is like [Ledger.Watches] for the retired targets.
 func (l *Ledger) RetiredWatches(ctx context.Context) (map[string]record.Watch, error) {
-	watches, err := queryWatches(ctx, l.db, "SELECT target, body FROM watch WHERE body LIKE ?", `%"retired":%`) // a fleet has thousands of others
+	watches, err := queryWatches(ctx, l.state, "SELECT target, body FROM watch WHERE body LIKE ?", `%"retired":%`) // a fleet has thousands of others
 	maps.DeleteFunc(watches, func(_ string, watch record.Watch) bool { return watch.Retired == nil })
 	return watches, err
 }
@@ -28,7 +28,7 @@ const oneWatchSQL = "SELECT target, body FROM watch WHERE target = ?"
 
 // Watch returns the watch of a target, or the zero value if there is none.
 func (l *Ledger) Watch(ctx context.Context, target string) (record.Watch, error) {
-	watches, err := queryWatches(ctx, l.db, oneWatchSQL, target)
+	watches, err := queryWatches(ctx, l.state, oneWatchSQL, target)
 	return watches[target], err
 }
 

@@ -110,13 +110,13 @@ func (l *Ledger) WindowPromises(ctx context.Context, target string) ([]WindowPro
 	if l == nil {
 		return nil, nil
 	}
-	byTarget, err := l.readPromises(ctx, l.db, targetPromisesSQL, target)
+	byTarget, err := l.readPromises(ctx, l.state, targetPromisesSQL, target)
 	return byTarget[target], err
 }
 
 // AllWindowPromises returns the promises on all targets, by name.
 func (l *Ledger) AllWindowPromises(ctx context.Context) (map[string][]WindowPromise, error) {
-	return l.readPromises(ctx, l.db, "SELECT target, body FROM window_promise")
+	return l.readPromises(ctx, l.state, "SELECT target, body FROM window_promise")
 }
 
 func (l *Ledger) readPromises(ctx context.Context, q querier, query string, args ...any) (map[string][]WindowPromise, error) {
@@ -124,21 +124,18 @@ func (l *Ledger) readPromises(ctx context.Context, q querier, query string, args
 	if !l.shared {
 		return byTarget, nil
 	}
-	exists, err := l.hasTable(ctx, q, "window_promise")
-	if err == nil && exists {
-		err = forEachRow(ctx, q, func(rows *sql.Rows) error {
-			var target string
-			var body []byte
-			if err := rows.Scan(&target, &body); err != nil {
-				return err
-			}
-			var promises []WindowPromise
-			if json.Unmarshal(body, &promises) == nil { // otherwise the next runs make them again
-				byTarget[target] = promises
-			}
-			return nil
-		}, query, args...)
-	}
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		var target string
+		var body []byte
+		if err := rows.Scan(&target, &body); err != nil {
+			return err
+		}
+		var promises []WindowPromise
+		if json.Unmarshal(body, &promises) == nil { // otherwise the next runs make them again
+			byTarget[target] = promises
+		}
+		return nil
+	}, query, args...)
 	if err != nil {
 		return nil, fmt.Errorf("reading the recovery windows: %w", err)
 	}
@@ -162,9 +159,6 @@ func (l *Ledger) UpdateWindowPromises(ctx context.Context, target string, change
 		}
 		body, err := json.Marshal(promises)
 		if err != nil {
-			return err
-		}
-		if err := w.ensureTable("window_promise", "target TEXT PRIMARY KEY, body TEXT NOT NULL"); err != nil {
 			return err
 		}
 		_, err = w.exec("INSERT INTO window_promise (target, body) VALUES (?, ?) ON CONFLICT (target) DO UPDATE SET body = excluded.body", target, string(body))

@@ -254,7 +254,7 @@ func (h *recoveryHistory) Deletions(ctx context.Context, since time.Time) map[st
 	deleted := map[string]time.Time{}
 	for _, summary := range runs {
 		i := slices.IndexFunc(summary.Targets, func(t ledger.TargetSummary) bool {
-			return t.Target == h.target && t.Totals.Delete > 0 && t.Observed.After(since)
+			return t.Target == h.target && t.Totals.Segments > 0 && t.Observed.After(since)
 		})
 		if summary.DryRun || i < 0 {
 			continue

@@ -79,7 +79,7 @@ const alteredAdvice = "see docs/guides/stores.md#if-a-copy-was-altered"
 
 // AdoptionAdvice says what to do about the unauthenticated copies in a store.
 func AdoptionAdvice(store string) string {
-	return fmt.Sprintf("if you have added or changed a key, run `mqhk archive adopt --store %s --apply`; "+
+	return fmt.Sprintf("after an upgrade from 0.1.0 or a change of keys, run `mqhk archive adopt --store %s --apply`; "+
 		"otherwise suspect a forgery, and see docs/guides/stores.md#adopt-copies", store)
 }
 

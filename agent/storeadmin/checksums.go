@@ -64,40 +64,45 @@ func (s *Checksums) Compare(ctx context.Context, storeName string, manifests []s
 	return results, nil
 }
 
-// compareChecksum compares what a manifest claims with the records of that name.
+// compareChecksum compares what a manifest claims with the records of that name, oldest first.
 // Only a record of this very copy confirms it. The record of any copy that it could pass for
 // contradicts it, because a forger chooses the fields of a manifest too.
 func compareChecksum(claim ledger.Checksum, recorded []ledger.Checksum) store.Comparison {
 	if slices.Contains(recorded, claim) {
 		return store.Confirmed
 	}
-	for _, r := range recorded {
-		differs := r.SHA256 != claim.SHA256 || r.Bytes != claim.Bytes
-		if differs && couldPassFor(claim, r) {
+	for _, r := range slices.Backward(recorded) {
+		same, known := couldPassFor(claim, r)
+		switch {
+		case !same:
+		case r.SHA256 != claim.SHA256 || r.Bytes != claim.Bytes:
 			return store.Contradicted
+		case r.IsMigrated && known:
+			return store.Confirmed
 		}
 	}
 	return store.NotRecorded
 }
 
-// couldPassFor reports whether a restore could use the claimed copy in place of the recorded one.
-// Names alone do not tell: they are reused, and other queue managers of the same name may share
-// the store.
-func couldPassFor(claim, r ledger.Checksum) bool {
+// couldPassFor reports whether a restore could use the claimed copy in place of the recorded one,
+// and whether they are known to be of the same segment. Names alone do not tell: they are
+// reused, and other queue managers of the same name may share the store.
+func couldPassFor(claim, r ledger.Checksum) (same, known bool) {
 	switch {
 	case r.IsDocument || claim.IsDocument:
-		return r.Store == claim.Store && r.Incarnation == claim.Incarnation
+		return r.Store == claim.Store && r.Incarnation == claim.Incarnation, true
 	case r.Library == "":
 		match := drivers.SameLog(mq.Multiplatforms, r.Incarnation, claim.Incarnation, r.Segment)
-		return match != recovery.Different
+		return match != recovery.Different, match == recovery.Same || r.Incarnation == ""
 	}
 	match := drivers.SameLog(mq.IBMi, r.Incarnation, claim.Incarnation, r.Segment)           // if it is unknown, the times decide
 	if match == recovery.Different || r.Library != claim.Library || r.Store != claim.Store { // each store has its own save file
-		return false
+		return false, true
 	}
 	seconds := func(text string) int64 { return mq.TimestampOrZero(text).Unix() }
 	sameStart := seconds(r.Opened) == seconds(claim.Opened)
 	sameEnd := seconds(r.Closed) == seconds(claim.Closed)
 	overlaps := seconds(r.Opened) < seconds(claim.Closed) && seconds(claim.Opened) < seconds(r.Closed)
-	return sameStart || sameEnd || overlaps
+	// A migrated record has no QMID, and the receivers of another system overlap too.
+	return sameStart || sameEnd || overlaps && !r.IsMigrated, sameStart && sameEnd
 }

@@ -14,12 +14,13 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/builtin"
 )
 
-// homonyms has the files in which the name of a plugin is an ordinary word.
+// homonyms has the files in which the name of a plugin is an ordinary word, or part of stored data.
 var homonyms = map[string]string{
-	"platform/ibmidriver/check.go": "journal", // a type of object
-	"report/chart/lanes.go":        "archive", // a verdict
-	"report/summary.go":            "archive", // a verb
-	"report/details.go":            "script",  // the file that a task runs
+	"ledger/old_records.go":        "cfbackup", // its old records lack a declaration
+	"platform/ibmidriver/check.go": "journal",  // a type of object
+	"report/chart/lanes.go":        "archive",  // a verdict
+	"report/summary.go":            "archive",  // a verb
+	"report/details.go":            "script",   // the file that a task runs
 	"service/plugins.go":           "script",
 	"report/html.go":               "script", // an HTML element
 	"report/next.go":               "script", // a format of reports

@@ -25,6 +25,8 @@ const (
 	PromisedPointKind = "promised-point" // one that is promised
 	ClockKind         = "clock"          // At is the agent's present time
 	ReleasedKind      = "released"       // At is [recovery.BackupHistory.ReleasedBefore]
+	// UnneededKind says that no recovery needed the segment. Only a transcript of 0.1.0 or 0.2.0 has such rows.
+	UnneededKind = "unneeded"
 )
 
 // The kinds of [Observation] for a [recovery.KnownSegment].
@@ -125,6 +127,10 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 		h.Now = o.At
 	case BackupPointKind, PromisedPointKind:
 		h.Past = append(h.Past, point)
+	case UnneededKind: // the recovery points were after the segment, so to keep it is safe
+		h.Past = slices.DeleteFunc(h.Past, func(p recovery.BackupPoint) bool { return p.At.Equal(o.At) })
+		h.Past = append(h.Past, point)
+		slices.SortFunc(h.Past, func(a, b recovery.BackupPoint) int { return a.At.Compare(b.At) }) // they came by name
 	}
 }
 
@@ -192,7 +198,7 @@ func WithBackupPoints(history, points []byte) []byte {
 		return history
 	}
 	for row, problem := range DecodeHistory(history) {
-		if problem != nil || row.Kind == BackupPointKind || row.Kind == PromisedPointKind {
+		if problem != nil || row.Kind == BackupPointKind || row.Kind == PromisedPointKind || row.Kind == UnneededKind {
 			return history
 		}
 		rows = append(rows, row)

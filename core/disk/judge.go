@@ -10,8 +10,8 @@ import (
 )
 
 const (
-	// defaultWarningPercent applies if no task sets a threshold.
-	defaultWarningPercent = 90
+	// DefaultWarningPercent applies if no task sets a threshold.
+	DefaultWarningPercent = 90
 
 	// This much free space is enough at any usage. Such directories often share a large root
 	// file system or NAS, which others keep nearly full.
@@ -82,7 +82,7 @@ func percentToEndAlarm(warningPercent int) int {
 
 // Threshold returns the usage from which a disk is too full.
 func Threshold(warningPercent int) int {
-	return min(cmp.Or(warningPercent, defaultWarningPercent), finding.CriticalPercent)
+	return min(cmp.Or(warningPercent, DefaultWarningPercent), finding.CriticalPercent)
 }
 
 // HasAmpleSpace reports whether so much is free that the usage does not matter to any role of d.

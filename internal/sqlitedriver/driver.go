@@ -1,4 +1,4 @@
-//go:build !aix
+//go:build !aix && !sqlite3_dotlk
 
 package sqlitedriver
 

@@ -334,6 +334,10 @@ func readSidecar(ctx context.Context, target mq.Querier, queueManager string) (s
 		return sidecar, nil, fmt.Errorf("cannot read the holds and notes of other ledgers: %w", err)
 	}
 	sidecar, err = ledger.ParseSidecar(response.Body)
+	if errors.As(err, new(*ledger.NewerSidecarError)) {
+		return ledger.Sidecar{}, nil, fmt.Errorf("a newer mqhk has written the file %s beside the log (%w); "+
+			"upgrade mqhk on this host, and keep the file, because it protects log", connect.SidecarName, err)
+	}
 	if err != nil {
 		return ledger.Sidecar{}, nil, fmt.Errorf("the file %s beside the log is damaged (%.200s); check that this ledger has all holds and notes, then delete the file", connect.SidecarName, err.Error())
 	}
@@ -404,7 +408,7 @@ func (e Env) WriteSidecar(ctx context.Context, target mq.Target, update func(*le
 		return err
 	}
 	content, err := sidecar.Encode(now)
-	if err != nil || bytes.Equal(content, old) || old == nil && string(content) == "{}\n" {
+	if err != nil || bytes.Equal(content, old) || old == nil && ledger.IsEmptySidecar(content) {
 		return err
 	}
 	writer, err := e.Gate.Writer(ctx, target, drivers.For(target))

@@ -46,7 +46,7 @@ func (jr *journalReader) isOtherReceiver(s slot, p recovery.BackupPoint) bool {
 	if !s.present && s.archived == nil { // the start of a gap is not that of its receiver
 		return false
 	}
-	if p.Position == "" { // the receiver had no attach time
+	if p.Position == "" { // the receiver had no attach time, or the point was made from a segment that was unneeded
 		attached, _ := jr.Bounds(s.start)
 		return !p.At.After(attached)
 	}

@@ -7,7 +7,7 @@ import (
 )
 
 // These tests cover the history, in which the agent records what earlier runs observed.
-// A row of kind "backup-point" says from which receiver a backup of that time needs the journal.
+// A row of kind "unneeded" says that no recovery needed a journal receiver at that time.
 // A row of kind "restart" or "media" says which receiver held that recovery point, the
 // oldest journal entry that a restart or a media recovery needed.
 //
@@ -21,12 +21,13 @@ func TestHistory(t *testing.T) {
 		return fullSystem().with("history", "AT,KIND,LIBRARY,SEGMENT,POSITION\n"+rows)
 	}
 	tests := []struct{ name, rows, wantPoint string }{
-		{"one row", "2026-05-27T20:00:00Z,backup-point,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
-		{"row from before the receiver was attached is about an older one with the same name", "2026-05-27T08:14:59Z,backup-point,LIBA,AMQA000006,\n", ""},
-		{"row from one second after the receiver was attached", "2026-05-27T08:15:01Z,backup-point,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
+		{"one row", "2026-05-27T20:00:00Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"the earliest row counts, whatever the order", "2026-05-27T22:00:00Z,unneeded,LIBA,AMQA000006,\n2026-05-27T20:00:00Z,UNNEEDED,LIBA,AMQA000006,\n", "2026-05-27T20:00:00Z"},
+		{"row from before the receiver was attached is about an older one with the same name", "2026-05-27T08:14:59Z,unneeded,LIBA,AMQA000006,\n", ""},
+		{"row from one second after the receiver was attached", "2026-05-27T08:15:01Z,unneeded,LIBA,AMQA000006,\n", "2026-05-27T08:15:01Z"},
 		{"point", "2026-05-27T20:00:00Z,backup-point,LIBA,AMQA000006,2026-05-27 10:15:00\n", "2026-05-27T20:00:00Z"},
 		{"point in another receiver of that name", "2026-05-27T20:00:00Z,backup-point,LIBA,AMQA000006,2026-05-27 10:15:07\n", ""},
-		{"row for another library", "2026-05-27T20:00:00Z,backup-point,LIBB,AMQA000006,\n", ""},
+		{"row for another library", "2026-05-27T20:00:00Z,unneeded,LIBB,AMQA000006,\n", ""},
 		{"row of another kind", "2026-05-27T20:00:00Z,restart,LIBA,AMQA000006,\n", ""},
 	}
 	for _, test := range tests {
@@ -39,7 +40,7 @@ func TestHistory(t *testing.T) {
 			t.Errorf("%s: %q, want %q; findings %s", test.name, got, test.wantPoint, findingCodes(state))
 		}
 	}
-	if state := withHistory("yesterday,backup-point,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {
+	if state := withHistory("yesterday,unneeded,LIBA,AMQA000006,\n").read(t); findingCodes(state) != "response-invalid" {
 		t.Errorf("invalid time: findings %s", findingCodes(state))
 	}
 

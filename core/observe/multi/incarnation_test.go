@@ -151,9 +151,9 @@ func TestDamagedCopyMustBeOfThisLog(t *testing.T) {
 func TestMinAgeBeginsAgainOnNewTimeline(t *testing.T) {
 	past := defaultLog().with(historyQuery, `AT,KIND,SEGMENT,LINEAGE
 ,lineage,,qmid=QM1_2024-01-01_12.00.00; timelines=2026-05-27T22:00:00Z@S0000100.LOG
-2026-05-27T21:00:00Z,backup-point,S0000100.LOG,
+2026-05-27T21:00:00Z,unneeded,S0000100.LOG,
 2026-05-27T23:00:00Z,media,S0000100.LOG,
-2026-05-27T23:00:00Z,backup-point,S0000101.LOG,
+2026-05-27T23:00:00Z,unneeded,S0000101.LOG,
 2026-05-27T23:30:00Z,backup-point,S0000102.LOG,qmid=QM1_2024-01-01_12.00.00`).read(t).Inventory.Backups.Past
 	if len(past) != 1 || past[0].Segment != "S0000101.LOG" {
 		t.Errorf("got %+v", past)

@@ -30,14 +30,16 @@ const (
 	defaultLockTimeout = 30 * time.Second
 	statementTimeout   = time.Minute
 	maxConnections     = 4 // one writer and a few readers
-	versionTable       = "mqhk_schema_version"
 )
 
-// schema has the same tables and columns as that of package sqlite, which describes them.
+// VersionTable has one row with the column version_id, the version of the ledger.
+const VersionTable = "mqhk_schema_version"
+
+// FirstSchema has the same tables and columns as that of package sqlite, which describes them.
 // Text columns have the collation "C", so that they sort by bytes, as in SQLite.
 //
 //go:embed schema.sql
-var schema string
+var FirstSchema string
 
 // Options configure the connections to a database.
 type Options struct {
@@ -48,6 +50,8 @@ type Options struct {
 	LockTimeout time.Duration
 	// ReadOnly opens the database without creating or changing anything.
 	ReadOnly bool
+	// NewestVersion is the version above which a ledger is refused.
+	NewestVersion int
 }
 
 // DB is an open database.
@@ -73,6 +77,9 @@ func Open(ctx context.Context, options Options) (DB, error) {
 	version, err := schemaVersion(ctx, db)
 	if err == nil && version == 0 && !options.ReadOnly {
 		version, err = create(ctx, db)
+	}
+	if err == nil && version != 0 {
+		err = sqlite.CheckVersion(version, options.NewestVersion)
 	}
 	if err != nil {
 		return DB{}, errors.Join(err, db.Close())
@@ -146,30 +153,26 @@ func newConnector(config *pgx.ConnConfig, settings map[string]string) driver.Con
 	}))
 }
 
-// schemaVersion returns the schema version, or an error for one that this program cannot
-// read.
+// schemaVersion returns the schema version, or 0 if the database has no ledger.
 func schemaVersion(ctx context.Context, db *sql.DB) (version int, err error) {
 	var hasSchema, hasTable bool
-	err = db.QueryRowContext(ctx, "SELECT current_schema() IS NOT NULL, to_regclass(?) IS NOT NULL", versionTable).Scan(&hasSchema, &hasTable)
+	err = db.QueryRowContext(ctx, "SELECT current_schema() IS NOT NULL, to_regclass(?) IS NOT NULL", VersionTable).Scan(&hasSchema, &hasTable)
 	switch {
 	case err == nil && !hasSchema:
 		return 0, errors.New(`the user of "url" in the ledger block needs a schema, but can use none in its search_path; see docs/guides/postgresql.md`)
 	case err != nil || !hasTable:
 		return 0, err
 	}
-	if err := db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM "+versionTable).Scan(&version); err != nil {
-		return 0, err
-	}
-	if version != 0 && version != sqlite.Version {
-		return 0, &sqlite.VersionError{Found: version}
-	}
-	return version, nil
+	err = db.QueryRowContext(ctx, "SELECT coalesce(max(version_id), 0) FROM "+VersionTable).Scan(&version)
+	return version, err
 }
 
 // create creates the tables in one transaction. If several processes try at once, the others
 // wait for the first, fail, and find its tables.
 func create(ctx context.Context, db *sql.DB) (int, error) {
-	_, createErr := db.ExecContext(ctx, fmt.Sprintf("CREATE TABLE %s AS SELECT %d AS version_id; %s", versionTable, sqlite.Version, schema))
+	// Without IF NOT EXISTS, another application's table of the same name is an error.
+	schema := strings.ReplaceAll(FirstSchema, " IF NOT EXISTS ", " ")
+	_, createErr := db.ExecContext(ctx, fmt.Sprintf("CREATE TABLE %s AS SELECT %d AS version_id; %s", VersionTable, sqlite.FirstVersion, schema))
 	version, err := schemaVersion(ctx, db)
 	if version == 0 && createErr != nil {
 		return 0, fmt.Errorf("creating the tables: %w", createErr)

@@ -23,16 +23,24 @@ const recoveryAdvice = "follow docs/guides/operating.md#recovering-the-ledger, b
 
 // VersionError reports a ledger whose schema this version of mqhk cannot read.
 type VersionError struct {
-	Found int
+	Found, Newest int
+}
+
+// CheckVersion returns a *VersionError unless found is between [FirstVersion] and newest.
+func CheckVersion(found, newest int) error {
+	if found < FirstVersion || found > newest {
+		return &VersionError{Found: found, Newest: newest}
+	}
+	return nil
 }
 
 func (e *VersionError) Error() string {
-	if e.Found < Version {
+	if e.Found < FirstVersion {
 		return fmt.Sprintf("the ledger has schema version %d, which is older than that of any release; "+
 			"list its holds and notes with the mqhk that wrote it, and %s", e.Found, recoveryAdvice)
 	}
 	return fmt.Sprintf("the ledger has schema version %d, but this mqhk supports up to %d; "+
-		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, Version)
+		"use the newer mqhk, because a ledger cannot be downgraded", e.Found, e.Newest)
 }
 
 // SQLite result codes that a user can act on (sqlite.org/rescode.html).

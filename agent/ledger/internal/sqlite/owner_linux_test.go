@@ -15,7 +15,7 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 		t.Skip("only root can change the owner of a directory")
 	}
 	dir := filepath.Join(t.TempDir(), "state")
-	db, err := Open(t.Context(), dir, Options{}, func(*sql.DB) error { return nil })
+	db, err := Open(t.Context(), dir, Options{NewestVersion: FirstVersion}, func(*sql.DB) error { return nil })
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -26,7 +26,7 @@ func TestOpenRejectsOtherOwner(t *testing.T) {
 	if err := os.Chown(dir, 65534, 65534); err != nil {
 		t.Skip(err)
 	}
-	if _, err := Open(t.Context(), dir, Options{}, func(*sql.DB) error { return nil }); err == nil || !strings.Contains(err.Error(), "sudo -u") {
+	if _, err := Open(t.Context(), dir, Options{NewestVersion: FirstVersion}, func(*sql.DB) error { return nil }); err == nil || !strings.Contains(err.Error(), "sudo -u") {
 		t.Errorf("Open returned %v, want an error about the owner", err)
 	}
 }

@@ -33,6 +33,8 @@ const (
 
 // Options configure the connections to a database.
 type Options struct {
+	// NewestVersion is the version above which a ledger is refused.
+	NewestVersion int
 	// BusyTimeout is how long to wait for another process's lock. Zero means 10 s.
 	BusyTimeout time.Duration
 	// Pragmas are additional pragmas to run on every connection.
@@ -62,7 +64,7 @@ func Open(ctx context.Context, dir string, options Options, initialize func(*sql
 	if err != nil {
 		return nil, err
 	}
-	if err := checkVersion(ctx, db); err != nil {
+	if err := checkVersion(ctx, db, options.NewestVersion); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	return db, nil
@@ -80,7 +82,7 @@ func refuseWithWAL(ctx context.Context, path string, options Options) error {
 		return err
 	}
 	defer db.Close()
-	err = checkVersion(ctx, db)
+	err = checkVersion(ctx, db, options.NewestVersion)
 	if errors.As(err, new(*VersionError)) || errors.Is(err, ErrNotLedger) || errors.Is(err, ErrCorrupt) {
 		return err
 	}
@@ -154,7 +156,7 @@ func populate(ctx context.Context, path string, options Options, initialize func
 	}
 	defer func() { err = errors.Join(err, Classify(db.Close())) }()
 	_, err = db.ExecContext(ctx, fmt.Sprintf("PRAGMA journal_mode = %s; BEGIN; PRAGMA application_id = %d; PRAGMA user_version = %d; %s COMMIT",
-		sqlitedriver.JournalMode, applicationID, Version, schema))
+		sqlitedriver.JournalMode, applicationID, FirstVersion, FirstSchema))
 	if err != nil {
 		return Classify(err)
 	}
@@ -200,6 +202,19 @@ func OpenReadOnly(ctx context.Context, dir string, options Options) (ReadOnlyDB,
 	return db, err
 }
 
+// OpenInMemory returns a database in memory with the empty tables of [FirstVersion]. It needs no disk space.
+func OpenInMemory(ctx context.Context) (*sql.DB, error) {
+	db, err := sql.Open(sqlitedriver.Name, "file::memory:?_pragma=temp_store(MEMORY)")
+	if err != nil {
+		return nil, err
+	}
+	db.SetMaxOpenConns(1) // another connection would have another database
+	if _, err := db.ExecContext(ctx, FirstSchema); err != nil {
+		return nil, errors.Join(err, db.Close())
+	}
+	return db, nil
+}
+
 // isEmpty reports whether a file is empty or does not exist.
 func isEmpty(path string) bool {
 	info, err := os.Stat(path)
@@ -214,7 +229,7 @@ func connectReadOnly(ctx context.Context, path string, options Options) (ReadOnl
 	if slices.Contains(options.Pragmas, exclusiveLocking) {
 		db.SetMaxOpenConns(1)
 	}
-	if err := checkVersion(ctx, db); err != nil {
+	if err := checkVersion(ctx, db, options.NewestVersion); err != nil {
 		return ReadOnlyDB{}, errors.Join(err, db.Close())
 	}
 	return ReadOnlyDB{DB: db}, nil

@@ -22,13 +22,13 @@ func (a *app) archiveAdoptCommand() *cobra.Command {
 		Short: "Show copies that the store's key does not authenticate; adopt them with --apply",
 		Long: `If a store has encryption_identity, mqhk uses that key to authenticate the
 manifest of each copy, so that it can detect a forged copy. Copies and documents
-are not authenticated if the store did not have the key when they were written.
-With --apply, this command reads and verifies each such copy, and authenticates
-its manifest. The content is not changed.
+are not authenticated if mqhk 0.1.0 wrote them, or if the store did not have the
+key yet. With --apply, this command reads and verifies each such copy, and
+authenticates its manifest. The content is not changed.
 
 If a copy does not match its checksum in the ledger, the copy is refused, and the
 exit status is 3. If the ledger has no checksum for a copy, the copy is adopted as
-it is. Therefore adopt only after you have added or changed a key. At any other
+it is. Therefore adopt only after an upgrade or a change of keys. At any other
 time, a copy that is not authenticated may be a forgery.`,
 		Example: `  mqhk archive adopt
   mqhk archive adopt --store vault --apply`,

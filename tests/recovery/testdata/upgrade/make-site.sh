@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# Makes site-VERSION.tar.gz with the previous version of mqhk. Never edit what it has written.
+# Makes site-VERSION.tar.gz with a released mqhk. Never edit what it has written.
 #
 #   bash make-site.sh /PATH/TO/PROGRAM /PATH/TO/ITS/CHECKOUT
 #
-# 0.5.0 is commit 3b511e69.
+# The versions are these commits: 0.1.0 b8d4b5de, 0.2.0 b8362dd5, 0.3.0 0f2db2db, 0.4.0 aa0e2d13,
+# 0.5.0 3b511e69 and 0.6.0 1be7bd26. The sites before 0.4.0 come from this script as it was in commit
+# 5049ce36, and the long ones as it was in cd0e68ab. Both 0.1.0 and 0.3.0 have used site-0.1.0-0.3.0.
 set -euo pipefail
 umask 077
 program=$1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes transcripts-VERSION.tar.gz with the previous version of mqhk: a transcript of each
+# Makes transcripts-VERSION.tar.gz with a released mqhk: a transcript of each
 # platform, and that version's plan for it. Never edit what it has written.
 #
 #   bash make-transcripts.sh /PATH/TO/PROGRAM

@@ -1,3 +1,5 @@
+//go:build aix || sqlite3_dotlk
+
 package sqlitedriver
 
 import (

@@ -1,0 +1,8 @@
+#!/bin/sh
+# Unpacks $ARCHIVE, or the named parts of it, and edits its policies as the changelog says.
+set -e
+tar -xzf "$ARCHIVE" "$@"
+find . -path '*/mqhk.d/policy.hcl' | while read -r policy; do
+  sed -i 's/min_age/recovery_window/' "$policy"
+  grep -q 'mode *= "apply"' "$policy" || sed -i '/extends/a\  mode = "apply"' "$policy"
+done
