@@ -8,6 +8,7 @@ import (
 	"os/exec"
 	"testing"
 
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -39,6 +40,18 @@ func sqliteOnly(tb testing.TB) {
 	tb.Helper()
 	if serverURL != "" {
 		tb.Skip("not repeated on PostgreSQL")
+	}
+}
+
+// hasWAL is false with the SQLite driver of AIX.
+const hasWAL = sqlitedriver.JournalMode == "WAL"
+
+// walOnly skips a test of SQLite's write-ahead log.
+func walOnly(tb testing.TB) {
+	tb.Helper()
+	sqliteOnly(tb)
+	if !hasWAL {
+		tb.Skip("the driver has no write-ahead log")
 	}
 }
 

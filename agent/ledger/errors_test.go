@@ -172,10 +172,7 @@ func TestDatabaseErrors(t *testing.T) {
 // A process that is killed leaves its last commits in SQLite's write-ahead log. A refusal must not
 // move them into the database.
 func TestRefusalAfterCrashChangesNothing(t *testing.T) {
-	sqliteOnly(t)
-	if sqlitedriver.JournalMode != "WAL" {
-		t.Skip("the driver has no write-ahead log")
-	}
+	walOnly(t)
 	running := stateDir(t)
 	_, err := mustOpen(t, running, Options{}).db.Exec("PRAGMA user_version = 99")
 	must(t, err)

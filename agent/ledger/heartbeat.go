@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
 )
 
 // HeartbeatInterval is how often a running agent calls [Ledger.Heartbeat]. Only a test changes it.
@@ -38,6 +40,10 @@ type Agent struct {
 	AgeSeconds  int64     `json:"age_seconds"`            // since LastSeen
 	ConfigError string    `json:"config_error,omitempty"` // why its last reload failed
 
+	// IsOutdated is set for a lost agent that still has a heartbeat, but makes no runs, because a
+	// newer mqhk has migrated the ledger.
+	IsOutdated bool `json:"-"`
+
 	Config AgentConfig `json:"-"`
 	// Unattended lists the targets that no running agent has, and that this one was the last to have.
 	Unattended []string `json:"-"`
@@ -47,6 +53,12 @@ type Agent struct {
 type AgentConfig struct {
 	Targets   []string    `json:"targets"`             // that it runs and watches
 	Retention []Retention `json:"retention,omitempty"` // only in a shared ledger
+}
+
+// storedAgentConfig is the body of a row of the table agent_config.
+type storedAgentConfig struct {
+	AgentConfig
+	LedgerVersion int `json:"ledger_version"` // the newest that the agent knows
 }
 
 // Retention is the rules by which an agent keeps the log of some targets.
@@ -119,7 +131,7 @@ func (w *writeTx) putAgent(a Agent) error {
 	if err != nil {
 		return err
 	}
-	body, err := json.Marshal(a.Config)
+	body, err := json.Marshal(storedAgentConfig{a.Config, newestVersion()})
 	if err != nil {
 		return err
 	}
@@ -168,7 +180,7 @@ func (l *Ledger) Agents(ctx context.Context) ([]Agent, error) {
 
 // readAgents returns the result of [Ledger.Agents], and the agents that are no longer listed.
 func (l *Ledger) readAgents(ctx context.Context, q querier, now time.Time) (listed, forgotten []Agent, err error) {
-	all, err := queryAgents(ctx, q, now)
+	all, err := l.queryAgents(ctx, q, now)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -194,20 +206,26 @@ func (l *Ledger) readAgents(ctx context.Context, q querier, now time.Time) (list
 	return listed, forgotten, nil
 }
 
-func queryAgents(ctx context.Context, q querier, now time.Time) ([]Agent, error) {
+func (l *Ledger) queryAgents(ctx context.Context, q querier, now time.Time) ([]Agent, error) {
 	const configSQL = "coalesce((SELECT body FROM agent_config c WHERE c.id = agent.id), '{}')"
 	scan := func(rows *sql.Rows) (Agent, error) {
 		var a Agent
 		var started, seen int64
 		var config []byte
 		err := rows.Scan(&a.ID, &a.Host, &a.PID, &a.Version, &a.State, &started, &seen, &a.ConfigError, &config)
-		_ = json.Unmarshal(config, &a.Config) // the agent's next heartbeat replaces a damaged one
+		stored := storedAgentConfig{LedgerVersion: sqlite.FirstVersion}
+		_ = json.Unmarshal(config, &stored) // the agent's next heartbeat replaces a damaged one
+		a.Config = stored.AgentConfig
 		a.Started = fromNanos(started)
 		a.LastSeen = fromNanos(seen)
 		age := max(now.Sub(a.LastSeen), 0)
 		a.AgeSeconds = int64(age / time.Second)
 		if a.IsRunning() && age > HeartbeatTimeout() {
 			a.State = AgentLost
+		}
+		if a.IsRunning() && stored.LedgerVersion < l.version {
+			a.State = AgentLost
+			a.IsOutdated = true
 		}
 		return a, err
 	}

@@ -76,10 +76,14 @@ func timeUntil(now, until time.Time) time.Duration {
 // querying the database, so it also notices a lease that expired while the process was
 // suspended during the query.
 func (lease *Lease) Check(ctx context.Context) error {
-	if err := lease.checkOwnership(ctx, lease.ledger.db, rejectExpired); err != nil {
-		return fmt.Errorf("checking the lease of %s: %w", lease.run, err)
+	ownershipErr := lease.checkOwnership(ctx, lease.ledger.db, rejectExpired)
+	if err := lease.ledger.CheckFile(); err != nil { // on AIX, the query of a moved file fails without saying why
+		return err
 	}
-	return lease.ledger.CheckFile()
+	if ownershipErr != nil {
+		return fmt.Errorf("checking the lease of %s: %w", lease.run, ownershipErr)
+	}
+	return nil
 }
 
 // CheckQuickly is like Check, for a step that is repeated thousands of times. It does not

@@ -93,6 +93,7 @@ type Ledger struct {
 	head      headFile
 	readOnly  bool
 	diskFull  bool          // OpenReadOnly found the file system full
+	version   int           // as stored, when the ledger had been opened
 	isEmpty   bool          // a shared database that was opened for reading has no tables
 	writeLock chan struct{} // serializes this process's writers without polling in SQLite
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -36,8 +37,12 @@ func TestFilePermissions(t *testing.T) {
 			t.Errorf("%s has mode %04o, want 0600", e.Name(), got)
 		}
 	}
-	if len(names) != 4 { // ledger.db, -shm, -wal and ledger.head, but no temporary file
-		t.Errorf("the directory contains %v, want 4 files", names)
+	want := []string{FileName, FileName + "-shm", FileName + "-wal", headFileName} // but no temporary file
+	if !hasWAL {
+		want = []string{FileName, headFileName}
+	}
+	if !slices.Equal(names, want) {
+		t.Errorf("the directory contains %v, want %v", names, want)
 	}
 }
 
@@ -96,7 +101,7 @@ func TestConcurrentCreate(t *testing.T) {
 // Without shared memory, as on a full disk, a reader must still see the write-ahead log.
 func TestReaderWithoutSharedMemory(t *testing.T) {
 	testrun.Unix(t)
-	sqliteOnly(t)
+	walOnly(t)
 	dir := stateDir(t)
 	must(t, errorOf(mustOpen(t, dir, Options{}).AddHold(t.Context(), Hold{Target: "QM1", Reason: "audit"})))
 	crashed := stateDir(t)

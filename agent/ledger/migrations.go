@@ -74,6 +74,7 @@ func (m *migrator) execAll(statements ...string) error {
 // migrate brings the ledger to the newest version in one transaction. After an error, the ledger is
 // as it was.
 func (l *Ledger) migrate(ctx context.Context) error {
+	l.version = newestVersion()
 	version, err := l.dialect.readVersion(ctx, l.db)
 	if err != nil || version == newestVersion() {
 		return err
@@ -116,8 +117,12 @@ func (l *Ledger) migrateInMemory(ctx context.Context) error {
 	}
 	defer rollback(snapshot)
 	version, err := l.dialect.readVersion(ctx, snapshot)
-	if err != nil || version == newestVersion() {
+	if err != nil {
 		return err
+	}
+	l.version = version
+	if version == newestVersion() {
+		return nil
 	}
 	memory, err := sqlite.OpenInMemory(ctx)
 	if err != nil {

@@ -254,6 +254,22 @@ func TestMigrationStopsOlderAgent(t *testing.T) {
 	}
 }
 
+// An agent that the migration has stopped must not look as if it did its work.
+func TestOlderAgentIsLostAfterMigration(t *testing.T) {
+	old, dir := oldLedger(t)
+	must(t, old.Heartbeat(t.Context(), Agent{ID: "old", Host: "mq1", Version: "0.6.0", State: AgentRunning}))
+	mustExec(t, old, `UPDATE agent_config SET body = '{"targets":["QM1"]}'`)
+	if agents, err := mustOpenReadOnly(t, dir).Agents(t.Context()); len(agents) != 1 || !agents[0].IsRunning() {
+		t.Errorf("before the migration: got %+v, %v", agents, err)
+	}
+	must(t, mustOpen(t, dir, Options{}).Heartbeat(t.Context(), Agent{ID: "new", Host: "mq2", Version: "next", State: AgentRunning, Config: AgentConfig{Targets: []string{"QM2"}}}))
+	agents, err := mustOpenReadOnly(t, dir).Agents(t.Context())
+	must(t, err)
+	if len(agents) != 2 || !agents[0].IsOutdated || !slices.Equal(agents[0].Unattended, []string{"QM1"}) || !agents[1].IsRunning() {
+		t.Errorf("after the migration: got %+v", agents)
+	}
+}
+
 // This mqhk stops writing when a later one migrates the ledger.
 func TestWriteAfterLaterMigration(t *testing.T) {
 	l := mustOpen(t, stateDir(t), Options{})

@@ -162,7 +162,7 @@ func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot
 // sidecarFindings returns a finding if err, the error of writeSidecar, is a failure. That does not block
 // the plan, because deleting may free the space that the file needs.
 func sidecarFindings(ctx context.Context, j job, err error) []finding.Finding {
-	if err == nil || ctx.Err() != nil {
+	if err == nil || ctx.Err() != nil || errors.As(err, new(*ledger.NewerSidecarError)) { // the plan reports a newer file
 		return nil
 	}
 	return []finding.Finding{finding.ForTarget(j.target.Name, finding.SidecarNotWritten, "%s", operation.NotShared(err))}

@@ -2,6 +2,7 @@ package run
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"reflect"
@@ -211,7 +212,7 @@ func (r *runner) heldTarget(ctx context.Context, j job, dataDir string, cache *q
 	for _, t := range j.hostManagers(ctx, dataDir, cache) {
 		// The file has the holds of other ledgers. It may be on a disk that another host has mounted.
 		sidecar, err := operation.ReadSidecar(ctx, cache.Source(), t.ManagerName())
-		if err != nil && t.Name == j.target.Name {
+		if err != nil && (t.Name == j.target.Name || errors.As(err, new(*ledger.NewerSidecarError))) {
 			if snap, _ := snapshot.Take(ctx, cache.View(), t, platform.Retention{}); !snap.IsStandby() {
 				return "", err
 			}

@@ -47,6 +47,7 @@ var healthCatalog = []Entry{
 		Breaks:   PromiseWatched,
 		Explains: []Effects{when(always, RunOverdue)},
 		Meaning: "An agent has recorded no heartbeat in the ledger for two minutes. It was killed, hangs, or cannot reach the ledger. " +
+			"An agent also counts as lost if it is still running after a newer mqhk has migrated the ledger, because it then makes no runs. " +
 			"While other agents look after all the targets of the lost agent, the finding is a warning.\n\n" +
 			"If agents share a ledger, mqhk also reports an agent that you have stopped normally, once one of its targets has been without an agent for two minutes.",
 		Remedy: "Read the log of that agent, and restart it. If it is gone for good, run `mqhk agent retire HOST`."},

@@ -23,9 +23,9 @@ const JournalMode = "DELETE"
 // ResultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or
 // 0.
 func ResultCode(err error) int {
-	var sqliteErr *sqlite3.Error
-	if errors.As(err, &sqliteErr) {
-		return int(sqliteErr.ExtendedCode())
+	// The driver returns a bare code if SQLite has no message of its own. All its errors convert to this type.
+	if code, ok := errors.AsType[sqlite3.ExtendedErrorCode](err); ok {
+		return int(code)
 	}
 	return 0
 }

@@ -74,6 +74,10 @@ func (f *Fleet) unattendedFindings(target string, now time.Time) []Finding {
 }
 
 func agentLost(a ledger.Agent, consequence string) finding.Finding {
+	if a.IsOutdated {
+		return finding.New(finding.AgentLost, "agent %d on %s (mqhk %s) makes no runs, because a newer mqhk has migrated the ledger%s", a.PID, a.Host, a.Version, consequence).
+			About(a.Host).WithRemedy("Upgrade mqhk on %s, and restart the agent. See docs/guides/operating.md#upgrade.", a.Host)
+	}
 	event := "has had no heartbeat since"
 	if a.State == ledger.AgentStopped {
 		event = "was stopped at"
