@@ -23,6 +23,8 @@ type Configuration struct {
 	// Files are the paths of the configuration's own files, and SecretFiles those of the keys and
 	// passwords that it names.
 	Files, SecretFiles []string
+	// IsPartial is set by [LoadPartial]. What such a configuration lacks may still be in the files.
+	IsPartial bool
 	// OmittedStore is set by [LoadPartial] if Stores may be incomplete, and says why.
 	OmittedStore error
 

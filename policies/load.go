@@ -66,10 +66,11 @@ type reader struct {
 	config   *Configuration
 	patterns []value // target patterns that should match a target
 
-	// These are the targets and stores whose blocks have no errors, for LoadPartial.
-	validTargets []Target
-	validStores  []Store
-	omittedStore error // see Configuration.OmittedStore
+	// These are the targets, stores and channels whose blocks have no errors, for LoadPartial.
+	validChannels []Channel
+	validTargets  []Target
+	validStores   []Store
+	omittedStore  error // see Configuration.OmittedStore
 
 	// These are parts of diags, for LoadLedger.
 	ledgerErrors Diagnostics // in a ledger block
@@ -90,33 +91,6 @@ func Load(checks Checks, paths ...string) (*Configuration, error) {
 	}
 	r.config.addBundled(r.diags.sorted())
 	return r.config, nil
-}
-
-// LoadPartial returns the valid targets and stores of a configuration that may
-// have errors, and no policies. It is for emergency commands, and must not be
-// used to decide what to delete.
-func LoadPartial(checks Checks, paths ...string) *Configuration {
-	r := readAll(checks, paths)
-	validStoreCount := len(r.validStores)
-	c := &Configuration{
-		checks:       checks,
-		Targets:      uniquelyNamed(r.validTargets, func(t Target) string { return t.Name }),
-		Stores:       uniquelyNamed(r.validStores, func(s Store) string { return s.Name }),
-		OmittedStore: r.omittedStore,
-	}
-	if c.OmittedStore == nil && len(c.Stores) < validStoreCount {
-		c.OmittedStore = errors.New("two stores have the same name")
-	}
-	return c
-}
-
-// uniquelyNamed returns the items whose names occur only once.
-func uniquelyNamed[T any](items []T, name func(T) string) []T {
-	count := make(map[string]int)
-	for _, item := range items {
-		count[name(item)]++
-	}
-	return slices.DeleteFunc(items, func(item T) bool { return count[name(item)] > 1 })
 }
 
 // Fingerprint returns a hash of the names and contents of the files that [Load]
@@ -222,10 +196,11 @@ func (r *reader) readFile(s *source) bool {
 	}
 	for _, raw := range r.knownBlocks(BlockType{Name: "a file", contains: sortedKeys(readers, nil)}, body) {
 		// A block is valid if reading it adds no error. Remember where its diagnostics,
-		// targets and stores will start.
+		// targets, stores and channels will start.
 		firstDiagnostic := len(*r.diags)
 		firstTarget := len(r.config.Targets)
 		firstStore := len(r.config.Stores)
+		firstChannel := len(r.config.Channels)
 		if b := r.open(raw); b != nil {
 			r.require(b)
 			readers[raw.Type](b)
@@ -234,6 +209,7 @@ func (r *reader) readFile(s *source) bool {
 		if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].err() == nil {
 			r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
 			r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
+			r.validChannels = append(r.validChannels, r.config.Channels[firstChannel:]...)
 		} else if raw.Type == "store" && r.omittedStore == nil {
 			cause := slices.Concat(diags, (*r.diags)[firstDiagnostic:])
 			r.omittedStore = fmt.Errorf("store %q is invalid: %w", strings.Join(raw.Labels, " "), cause.sorted())
