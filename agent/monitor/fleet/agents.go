@@ -52,7 +52,7 @@ func (f *Fleet) agentFindings(now time.Time) (findings []finding.Finding) {
 		left := slices.DeleteFunc(slices.Clone(a.Unattended), func(target string) bool { return !f.isLeft(target, a, now) })
 		switch {
 		case a.IsRunning() && a.ConfigError != "":
-			findings = append(findings, finding.New(finding.ConfigInvalid, "deletions are suspended on %s: %s", a.Host, a.ConfigError).About(a.Host))
+			findings = append(findings, ConfigFinding(a))
 		case len(left) > 0:
 			findings = append(findings, agentLost(a, ", and no other agent looks after "+listTargets(left)))
 		case a.State == ledger.AgentLost && a.Config.Targets == nil && !anyRunning: // it had no targets, or their record is damaged
@@ -62,6 +62,11 @@ func (f *Fleet) agentFindings(now time.Time) (findings []finding.Finding) {
 		}
 	}
 	return findings
+}
+
+// ConfigFinding returns the finding for an agent whose configuration is invalid.
+func ConfigFinding(a ledger.Agent) finding.Finding {
+	return finding.New(finding.ConfigInvalid, "deletions are suspended on %s: %s", a.Host, a.ConfigError).About(a.Host)
 }
 
 // unattendedFindings returns a finding if a target has lost its last agent.

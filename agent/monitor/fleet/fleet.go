@@ -38,6 +38,10 @@ type Config struct {
 	AgentID          string        // of this process, if it is an agent
 	MaxAge           time.Duration // if set, a task is also overdue without a success in this time
 
+	// IsPartial is set for an agent that has had no valid configuration. The policies are then
+	// unknown, and the files may have more targets. It does not change in [Fleet.Configure].
+	IsPartial bool
+
 	// Editor writes the instructions for the edits that findings advise, from the present files.
 	Editor editor.Editor
 
@@ -142,6 +146,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 			s.isManaged[name] = watch.Retired == nil
 		}
 	}
+	s.IsPartial = f.config.IsPartial
 	if f.config.Selected {
 		s.selected = policies.Names(f.config.Policies)
 	}

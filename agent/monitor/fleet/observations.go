@@ -41,12 +41,15 @@ func (f *Fleet) loggedObservations(target mq.Target, tasks []expectedTask, e mon
 	all = slices.AppendSeq(all, maps.Values(f.verifications[target.Name]))
 	all = append(all, f.pruneObservations(target, tasks)...)
 	window, _ := e.WindowTask()
-	for _, runs := range f.runsByTask[target.Name] {
+	for name, runs := range f.runsByTask[target.Name] {
+		mayBeConfigured := f.config.IsPartial && f.ranUntilLately(target.Name, name)
 		age := func(r *Run) time.Duration { return max(now.Sub(r.Finished), e.Now.Sub(r.evidenceAt)) }
 		isInUse := runs.lastApply != nil && age(runs.lastApply) < manualFailureAge // for example, by cron
 		for _, r := range runs.withFindings() {
 			o := *r.observation
-			o.Findings = r.countedFindings(tasks, window, age(r), r.dryRun && !isInUse)
+			if !mayBeConfigured {
+				o.Findings = r.countedFindings(tasks, window, age(r), r.dryRun && !isInUse)
+			}
 			if retired := e.Watch.Retired; retired != nil && !o.At.After(retired.At) {
 				o.Findings = nil
 			}
@@ -54,6 +57,22 @@ func (f *Fleet) loggedObservations(target mq.Target, tasks []expectedTask, e mon
 		}
 	}
 	return all
+}
+
+// ranUntilLately reports whether a task was still in use when the last run on its target ended.
+// Without the policies, nothing else tells it from a task that was removed or only tried out.
+func (f *Fleet) ranUntilLately(target, task string) bool {
+	runs := f.runsByTask[target][task]
+	last := runs.last.orZero()
+	if last.named && runs.scheduled.IsZero() && runs.lastApply == nil {
+		return false
+	}
+	for _, other := range f.runsByTask[target] {
+		if other.last.orZero().Finished.Sub(last.Finished) > maxScheduledAge {
+			return false
+		}
+	}
+	return true
 }
 
 // pruneObservations returns the prunes by commands that have done the work of a target's scheduled prunes.

@@ -26,6 +26,8 @@ type Status struct {
 	Agents   []ledger.Agent `json:"agents"`
 	Targets  []*Target      `json:"targets"` // worst first; empty if the ledger could never be read
 	Err      error          `json:"-"`       // why the ledger could not be read
+	// IsPartial is as in [Config]. A finding that such a status lacks may still be open.
+	IsPartial bool `json:"-"`
 
 	hasWatches bool            // they were read for this status
 	isManaged  map[string]bool // by target: some host has watched it, and it is not retired
@@ -37,6 +39,9 @@ type Status struct {
 func (s Status) Covers(target, task string) bool {
 	if target == "" {
 		return true
+	}
+	if s.IsPartial && task != "" { // the task may no longer be configured
+		return false
 	}
 	i := slices.IndexFunc(s.Targets, func(t *Target) bool { return t.Name == target })
 	if i < 0 {
@@ -139,14 +144,31 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		t.assess(target, monitor.Evidence{Now: now, Watch: watch, RecoveryFindings: recoveryFindings(t.Findings)})
 		targets = append(targets, t)
 	}
-	if len(f.runsByTask)+len(f.watches) == 0 { // probably the wrong ledger, which is one problem and not one for each target
-		for _, t := range targets {
-			t.Findings = slices.DeleteFunc(t.Findings, func(f Finding) bool { return f.Code == finding.NoEvidence })
-			t.State = stateOf(t.Findings, false)
+	for _, t := range targets {
+		if f.config.IsPartial {
+			t.dropGaps()
+			t.explainUnproved("the configuration is invalid")
+		} else if len(f.runsByTask)+len(f.watches) == 0 { // probably the wrong ledger
+			t.dropGaps()
 		}
 	}
 	slices.SortFunc(targets, func(a, b *Target) int { return cmp.Or(a.State.Compare(b.State), cmp.Compare(a.Name, b.Name)) })
 	return targets
+}
+
+// dropGaps removes the findings about missing evidence, where one problem is their cause on all
+// targets. A target without other findings is then unknown, and not ok.
+func (t *Target) dropGaps() {
+	t.Findings = slices.DeleteFunc(t.Findings, func(f Finding) bool { return f.Code == finding.NoEvidence })
+	t.State = stateOf(t.Findings, false)
+}
+
+func (t *Target) explainUnproved(reason string) {
+	for i, verdict := range t.Promises {
+		if verdict.State == monitor.Unproved {
+			t.Promises[i].Reason = reason
+		}
+	}
 }
 
 func matchingTasks(tasks []expectedTask, target mq.Target) []expectedTask {
@@ -186,7 +208,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.Findings = append(t.Findings, differingRules(t.Name, f.agentRules[t.Name])...)
 
 	others := maps.Clone(f.runsByTask[t.Name])
-	isManaged := f.config.Selected
+	isManaged := f.config.Selected || f.config.IsPartial
 	for _, task := range tasks {
 		name := task.entry.Name
 		runs := cmp.Or(others[name], &taskRuns{})
