@@ -7,6 +7,10 @@
 // The agent also follows up on problems. A recheck repeats a task as a dry run while that can end
 // an alarm. A make-up run repeats a scheduled apply that could not do its work. Their state is in
 // the target's watch, so that it outlasts the agent and is shared with the others.
+//
+// While the files are invalid, the agent keeps its previous configuration and deletes nothing. An
+// agent that starts with invalid files has a partial configuration instead: the targets, stores and
+// channels that it can still read, and no tasks.
 package daemon
 
 import (
@@ -38,10 +42,14 @@ type Daemon struct {
 
 	service   *service.Service
 	selection service.Selection
-	ledger    *ledger.Ledger
 	loaded    atomic.Pointer[loadedConfig]
-	fleet     *fleet.Fleet
 	heartbeat heartbeat
+
+	// These change only until the first valid configuration is in use, so runs need not lock
+	// ledgerMu. Before that, they are nil if the ledger is not open.
+	ledgerMu sync.RWMutex
+	ledger   *ledger.Ledger
+	fleet    *fleet.Fleet
 
 	followUpGroups []followUpGroup
 
@@ -53,62 +61,107 @@ type Daemon struct {
 	lastCheck   time.Time
 	checkCost   time.Duration // duration of the last check
 	lastAttempt time.Time     // of a reload
+
+	// These are guarded by reloadMu too.
+	opened        []*ledger.Ledger
+	ledgerBlock   policies.Ledger // with which the ledger was opened
+	ledgerProblem string          // why it could not be, as last logged
 }
 
-// loadedConfig is the last valid configuration. It is never modified, so a run in progress
-// is not affected by a reload.
+// loadedConfig is the last valid configuration, or a partial one. It is never modified once it
+// is in use, so a run in progress is not affected by a reload.
 type loadedConfig struct {
 	*service.Session
-	tasks     []Task
-	reloadErr error // see [Daemon.ConfigError]
+	tasks []Task
+	err   error // see [Daemon.ConfigError]
 }
 
 // watched returns the targets to watch. A transcript changes only when it is collected again,
 // so the runs watch it often enough.
 func (c *loadedConfig) watched() []mq.Target {
+	if !c.HasLedger() { // a watch has its result there
+		return nil
+	}
 	return slices.DeleteFunc(slices.Clone(c.Targets()), c.IsTranscript)
 }
 
 // With sets up the daemon for the selected policies and passes it to serve. The ledger
-// stays open until serve returns.
+// stays open until serve returns. An invalid configuration is not an error; see [Daemon.ConfigError].
 func With(ctx context.Context, s *service.Service, selection service.Selection, serve func(*Daemon) error) error {
-	return withDaemon(ctx, s, selection, func(*service.Session) error { return nil }, serve)
+	d := newDaemon(s, selection)
+	defer d.closeLedgers()
+	loaded, err := d.load(ctx)
+	if err == nil {
+		err = d.start(ctx, loaded)
+		if err != nil && !loaded.HasMalformedLedgerURL() {
+			return err
+		}
+	}
+	if err != nil {
+		if err := s.CheckAgentCommand(selection, err); err != nil {
+			return err
+		}
+		s.Log.Error(invalidMessage, "err", err)
+		d.use(d.loadPartial(ctx, err))
+	}
+	return service.ClassifyLedgerError(serve(d))
 }
 
 // WithSimulatedClock is like With for a daemon that follows the clock of the estate in
-// estateDir. Every configured target must be in that estate, and the ledger must not be
-// the user's default one, because runs at simulated times would disturb real schedules.
+// estateDir. The configuration must be valid. Every configured target must be in that estate, and the
+// ledger must not be the user's default one, because runs at simulated times would disturb real schedules.
 func WithSimulatedClock(ctx context.Context, s *service.Service, estateDir string, serve func(*Daemon) error) error {
-	return withDaemon(ctx, s, service.Selection{}, func(sess *service.Session) error { return checkSimulation(sess, estateDir) }, serve)
-}
-
-func withDaemon(ctx context.Context, s *service.Service, selection service.Selection, check func(*service.Session) error, serve func(*Daemon) error) error {
-	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, fingerprint: fingerprint{files: s.ConfigFingerprint(selection.Policies)}}
-	d.heartbeat.id = rand.Text()
+	d := newDaemon(s, service.Selection{})
+	defer d.closeLedgers()
 	loaded, err := d.load(ctx)
 	if err != nil {
 		return err
 	}
-	if err := check(loaded.Session); err != nil {
+	if err := checkSimulation(loaded.Session, estateDir); err != nil {
 		return err
 	}
-	l, err := s.OpenLedger(ctx)
-	if err != nil {
+	if err := d.start(ctx, loaded); err != nil {
 		return err
 	}
-	d.ledger = l
-	defer s.CloseLedger(d.ledger)
-	loaded.AttachLedger(d.ledger)
-	d.loaded.Store(loaded)
-	d.fingerprint.inputs = loaded.Config.Inputs.Fingerprint()
-	d.Scheduler = newScheduler(d.ledger, d.runScheduled, s.Log)
+	return service.ClassifyLedgerError(serve(d))
+}
+
+// newDaemon returns a daemon without a configuration or a ledger.
+func newDaemon(s *service.Service, selection service.Selection) *Daemon {
+	d := &Daemon{LeaseTTL: LeaseTTL, service: s, selection: selection, fingerprint: fingerprint{files: s.ConfigFingerprint(selection.Policies)}}
+	d.heartbeat.id = rand.Text()
+	d.lastAttempt = time.Now()
+	d.Scheduler = newScheduler(nil, d.runScheduled, s.Log)
 	d.Watch = func(ctx context.Context, target mq.Target, interval time.Duration) (record.Watch, error) {
 		return d.loaded.Load().WatchTarget(ctx, target, interval)
 	}
 	d.FollowUp = d.followUp
 	d.followUpGroups = newFollowUpGroups()
-	d.fleet = fleet.New(d.ledger, d.fleetConfig(loaded))
-	return service.ClassifyLedgerError(serve(d))
+	return d
+}
+
+// start opens the ledger of a valid configuration, and uses both.
+func (d *Daemon) start(ctx context.Context, loaded *loadedConfig) error {
+	l, err := loaded.OpenAgentLedger(ctx)
+	if err != nil {
+		return err
+	}
+	d.adoptLedger(l, loaded.Session)
+	d.setLedger(l, loaded)
+	d.use(loaded)
+	return nil
+}
+
+// use makes loaded the present configuration.
+func (d *Daemon) use(loaded *loadedConfig) {
+	d.loaded.Store(loaded)
+	d.fingerprint.inputs = loaded.Config.Inputs.Fingerprint()
+}
+
+func (d *Daemon) closeLedgers() {
+	for _, l := range d.opened {
+		d.service.CloseLedger(l)
+	}
 }
 
 // fleetConfig makes the evidence age by a simulated clock, which is ahead of the estate's files.
@@ -135,7 +188,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 	if err != nil {
 		return nil, err
 	}
-	if current := d.loaded.Load(); current != nil {
+	if current := d.loaded.Load(); current != nil && !current.Config.IsPartial {
 		if err := current.checkReplacement(sess); err != nil {
 			return nil, err
 		}
@@ -164,7 +217,7 @@ func (d *Daemon) load(ctx context.Context) (*loadedConfig, error) {
 
 // checkReplacement returns an error if changing from c to next requires a restart.
 func (c *loadedConfig) checkReplacement(next *service.Session) error {
-	if c.Config.Ledger.URL.Reveal() != next.Config.Ledger.URL.Reveal() || c.Config.Ledger.Retention != next.Config.Ledger.Retention {
+	if !isSameLedger(c.Config.Ledger, next.Config.Ledger) {
 		return service.InvalidErrorf("the ledger block has changed; restart the agent")
 	}
 	if err := c.CheckKeysKept(next); err != nil {
@@ -178,6 +231,10 @@ func (c *loadedConfig) checkReplacement(next *service.Session) error {
 		}
 	}
 	return nil
+}
+
+func isSameLedger(a, b policies.Ledger) bool {
+	return a.URL.Reveal() == b.URL.Reveal() && a.Retention == b.Retention
 }
 
 // Serve runs the scheduler and watches the configuration files until ctx is cancelled. Runs
@@ -194,20 +251,27 @@ func (d *Daemon) Serve(ctx context.Context) error {
 	defer close(stopped)
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	if d.ConfigError() != nil {
+		d.announceReload(ctx)
+	}
 	background.Go(func() { d.beatUntil(ctx, stopped) })
 	background.Go(func() { d.watchConfig(ctx) })
 	background.Go(func() { d.Status(ctx) }) // the first call can take longer than a request may wait
 	return d.serve(ctx, d.Tasks(), d.loaded.Load().watched())
 }
 
-// Config returns the last valid configuration.
+// Config returns the last valid configuration, or else a partial one.
 func (d *Daemon) Config() *policies.Configuration { return d.loaded.Load().Config }
 
 // Tasks returns the scheduled tasks of the last valid configuration.
 func (d *Daemon) Tasks() []Task { return d.loaded.Load().tasks }
 
-// Ledger returns the open ledger.
-func (d *Daemon) Ledger() *ledger.Ledger { return d.ledger }
+// Ledger returns the open ledger. With a partial configuration, it may be nil or be replaced.
+func (d *Daemon) Ledger() *ledger.Ledger {
+	d.ledgerMu.RLock()
+	defer d.ledgerMu.RUnlock()
+	return d.ledger
+}
 
 // runScheduled performs one scheduled run. It may be called concurrently.
 func (d *Daemon) runScheduled(ctx context.Context, scheduled ScheduledRun) (record.Record, error) {

@@ -36,6 +36,9 @@ const (
 	reloadRetryInterval = time.Minute
 )
 
+// invalidMessage is logged while the daemon has had no valid configuration.
+const invalidMessage = "the configuration is invalid; no task runs until it is corrected"
+
 // fingerprint changes with the configuration files, and with the files that they name.
 type fingerprint struct{ files, inputs string }
 
@@ -46,14 +49,14 @@ func (d *Daemon) readFingerprint() fingerprint {
 	}
 }
 
-// ConfigError returns why the last reload failed, or nil. Deletions are then suspended.
-func (d *Daemon) ConfigError() error { return d.loaded.Load().reloadErr }
+// ConfigError returns why the files could not be loaded at the last attempt, or nil. Deletions are then suspended.
+func (d *Daemon) ConfigError() error { return d.loaded.Load().err }
 
 // ReloadOn makes the daemon reload its configuration on each signal. Call it before Serve.
 func (d *Daemon) ReloadOn(signals <-chan os.Signal) { d.signals = signals }
 
-// OnReload adds a function that is called after a reload and must not block. It is not
-// called when a retry fails with the same error. Call OnReload before Serve.
+// OnReload adds a function that is called after a reload, and at a start with an invalid
+// configuration. It must not block. Call OnReload before Serve.
 func (d *Daemon) OnReload(f func()) { d.onReload = append(d.onReload, f) }
 
 // Reload reads the configuration again. If it is invalid, the daemon keeps the previous one
@@ -129,23 +132,44 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 	previous := d.loaded.Load()
 	// The caller may be a run that times out, which does not make the files invalid.
 	loaded, err := d.load(context.WithoutCancel(ctx))
-	if err != nil {
-		if !reportSameError && err.Error() == previous.reloadErr.Error() {
-			return
+	if err == nil && previous.Config.IsPartial {
+		err = d.beginWork(ctx, loaded)
+	}
+	isRepeated := err != nil && !reportSameError && err.Error() == previous.err.Error()
+	switch {
+	case err == nil:
+		loaded.AttachLedger(d.ledger)
+		d.use(loaded)
+		d.fleet.Configure(d.fleetConfig(loaded))
+		d.replace(loaded.tasks, loaded.watched())
+		d.logSchedules(ctx, "configuration reloaded", loaded.tasks)
+	case previous.Config.IsPartial: // more of it may be usable now, even if the first error is the same
+		loaded = d.loadPartial(ctx, err)
+		if loaded.Session == previous.Session {
+			d.loaded.Store(loaded)
+		} else {
+			d.use(loaded)
+			d.replace(nil, loaded.watched())
 		}
+		if !isRepeated {
+			d.service.Log.Error(invalidMessage, "err", err)
+		}
+	case isRepeated:
+		return
+	default:
 		loaded = new(*previous)
-		loaded.reloadErr = err
+		loaded.err = err
 		d.loaded.Store(loaded)
 		d.service.Log.Error("configuration reload failed; the previous schedules continue with deletions suspended", "err", err)
-	} else {
-		loaded.AttachLedger(d.ledger)
-		d.loaded.Store(loaded)
-		d.fingerprint.inputs = loaded.Config.Inputs.Fingerprint()
-		d.fleet.Configure(d.fleetConfig(loaded))
-		d.replace(ctx, loaded.tasks, loaded.watched())
 	}
+	d.announceReload(ctx)
+}
+
+// announceReload shows the result of loading the configuration at once, in the status and to
+// the functions of [Daemon.OnReload].
+func (d *Daemon) announceReload(ctx context.Context) {
 	if !d.Clock.Simulated {
-		d.beat(ctx, ledger.AgentRunning) // so that the status shows the result at once
+		d.beat(ctx, ledger.AgentRunning)
 	}
 	for _, notify := range d.onReload {
 		notify()
@@ -180,8 +204,8 @@ func (d *Daemon) configForRun(ctx context.Context, r ScheduledRun) (*loadedConfi
 func (c *loadedConfig) checkDeletions(task Task) error {
 	t := task.Policy.Tasks[0]
 	mayDelete := task.StoreTask != nil || t.MayDelete() || t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile})
-	if c.reloadErr != nil && mayDelete {
-		return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.reloadErr)
+	if c.err != nil && mayDelete {
+		return fmt.Errorf("deletions are suspended because the agent could not reload its configuration: %w", c.err)
 	}
 	if t.Store != "" || t.MayDelete() {
 		return c.CheckStoreSecrets()

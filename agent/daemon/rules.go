@@ -23,9 +23,10 @@ type datedSettings struct {
 	since    time.Time
 }
 
-// update follows a reload.
+// update follows a reload. A partial configuration has no rules. Its missing recovery windows
+// would end the promises of the real ones.
 func (r *retentionRules) update(ctx context.Context, l *ledger.Ledger, loaded *loadedConfig, now time.Time) error {
-	if r.config == loaded || !l.IsShared() {
+	if r.config == loaded || loaded.Config.IsPartial || !l.IsShared() {
 		return nil
 	}
 	byTarget := map[string]datedSettings{}

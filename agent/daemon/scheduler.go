@@ -163,13 +163,12 @@ func newScheduler(l Ledger, runner Runner, log *slog.Logger) *Scheduler {
 
 // serve runs the tasks and watches the targets until ctx is cancelled; see [Daemon.Serve].
 func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target) error {
-	tasks = slices.Clone(tasks)
-	for i, t := range tasks {
-		last, err := t.loadHistory(ctx, s.Ledger, s.Clock.Now())
+	if len(tasks) > 0 { // without any, a reload may be about to set s.Ledger
+		dated, err := withHistory(ctx, tasks, s.Ledger, s.Clock.Now())
 		if err != nil {
 			return err
 		}
-		tasks[i].Last = last
+		tasks = dated
 	}
 	s.logSchedules(ctx, "agent started", tasks)
 	ctx, endGrace := operation.WithGrace(ctx)
@@ -195,14 +194,14 @@ func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target
 	return nil
 }
 
-// replace replaces the tasks and the watched targets. A new task has no missed runs. Calls must not overlap.
-func (s *Scheduler) replace(ctx context.Context, tasks []Task, watched []mq.Target) {
+// replace replaces the tasks and the watched targets. A new task has no missed runs, unless it
+// comes from withHistory. Calls must not overlap.
+func (s *Scheduler) replace(tasks []Task, watched []mq.Target) {
 	select {
 	case <-s.updates: // the loop has not taken the previous ones yet
 	default:
 	}
 	s.updates <- s.register(tasks, watched, true)
-	s.logSchedules(ctx, "configuration reloaded", tasks)
 }
 
 // register adds tasks and watches, and returns their entries. Those that a reload has removed

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -18,13 +19,31 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/storeadmin"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// ErrNoLedger means that the daemon has only a partial configuration, and no ledger.
+var ErrNoLedger = errors.New("the agent cannot open its ledger until the configuration is corrected")
+
 // Status is like [fleet.Fleet.Status]. It adds what the ledger cannot show: that this agent
-// is unable to write to it.
+// is unable to write to it, and an invalid configuration that no heartbeat has recorded.
 func (d *Daemon) Status(ctx context.Context) fleet.Status {
-	status := d.fleet.Status(ctx)
+	self := d.describe(ledger.AgentRunning) // first, so that a status without a ledger has the error
+	d.ledgerMu.RLock()
+	targets := d.fleet
+	d.ledgerMu.RUnlock()
+	var status fleet.Status
+	if targets != nil {
+		status = targets.Status(ctx)
+	} else {
+		status = fleet.New(nil, fleet.Config{IsPartial: true}).Status(ctx)
+		status.Err = ErrNoLedger
+	}
+	isListed := slices.ContainsFunc(status.Findings, func(f fleet.Finding) bool { return f.Code == finding.ConfigInvalid && f.Object == self.Host })
+	if self.ConfigError != "" && !isListed {
+		status.Add(fleet.ConfigFinding(self))
+	}
 	if err := d.heartbeat.outage.Load(); err != nil && status.Err == nil {
 		status.Add(fleet.LedgerFinding(*err))
 	}
@@ -48,13 +67,9 @@ type heartbeat struct {
 	rules        retentionRules
 }
 
-// beat records the state of this agent, and reports whether that has succeeded. It ignores the
-// cancellation of ctx, because runs are then still finishing.
-func (d *Daemon) beat(ctx context.Context, state string) bool {
-	h := &d.heartbeat
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	self := ledger.Agent{ID: h.id, PID: os.Getpid(), Version: d.service.Version, State: state}
+// describe returns this agent as its heartbeat shows it, without the retention rules.
+func (d *Daemon) describe(state string) ledger.Agent {
+	self := ledger.Agent{ID: d.heartbeat.id, PID: os.Getpid(), Version: d.service.Version, State: state}
 	self.Host, _ = os.Hostname() // an empty name only makes the messages less useful
 	for _, target := range d.loaded.Load().Targets() {
 		self.Config.Targets = append(self.Config.Targets, target.Name)
@@ -62,13 +77,27 @@ func (d *Daemon) beat(ctx context.Context, state string) bool {
 	if err := d.ConfigError(); err != nil {
 		self.ConfigError = fmt.Sprintf("%.500s", strings.ToValidUTF8(err.Error(), "?"))
 	}
+	return self
+}
+
+// beat records the state of this agent, and reports whether that has succeeded. It ignores the
+// cancellation of ctx, because runs are then still finishing.
+func (d *Daemon) beat(ctx context.Context, state string) bool {
+	h := &d.heartbeat
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	l := d.Ledger()
+	if l == nil {
+		return false
+	}
+	self := d.describe(state)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	if err := h.rules.update(ctx, d.ledger, d.loaded.Load(), d.Clock.Now()); err != nil {
+	if err := h.rules.update(ctx, l, d.loaded.Load(), d.Clock.Now()); err != nil {
 		d.Log.Debug("cannot record the new retention rules; the next heartbeat tries again", "err", err)
 	}
 	self.Config.Retention = h.rules.summary(d.Clock.Now())
-	err := d.ledger.Heartbeat(ctx, self)
+	err := l.Heartbeat(ctx, self)
 	if err == nil {
 		h.failingSince = time.Time{}
 		h.outage.Store(nil)

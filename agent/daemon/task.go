@@ -155,6 +155,20 @@ const (
 	keySearchLimit = 64
 )
 
+// withHistory returns the tasks with the times of their last runs, so that the scheduler makes up
+// the runs that they have missed.
+func withHistory(ctx context.Context, tasks []Task, db Ledger, now time.Time) ([]Task, error) {
+	tasks = slices.Clone(tasks)
+	for i, t := range tasks {
+		last, err := t.loadHistory(ctx, db, now)
+		if err != nil {
+			return nil, err
+		}
+		tasks[i].Last = last
+	}
+	return tasks, nil
+}
+
 // loadHistory returns the time up to which every scheduled run of the task was executed.
 // For example, if the latest run was at 02:00 on one target and at 03:00
 // on another, it is 02:00. Targets without ledger rows and rows dated after now are ignored.

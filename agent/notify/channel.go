@@ -35,6 +35,7 @@ type entries = map[ledger.NotifiedKey]*ledger.Notified
 type channel struct {
 	name     string
 	daemon   Daemon
+	ledger   *ledger.Ledger // the daemon's at the start of the last check; may be nil
 	log      *slog.Logger
 	sender   sender
 	holder   string // identifies this agent in the channel's lock
@@ -91,13 +92,31 @@ func (c *channel) setAlarm(ctx context.Context, failure error) {
 
 // useLedger calls use with a timeout, and reports whether it succeeded.
 func (c *channel) useLedger(ctx context.Context, use func(context.Context, *ledger.Ledger) error) bool {
+	if c.ledger == nil {
+		return false
+	}
 	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout+time.Duration(len(c.unsaved))*10*time.Millisecond)
 	defer cancel()
-	err := use(ctx, c.daemon.Ledger())
+	err := use(ctx, c.ledger)
 	if err != nil {
 		c.log.Debug("notifications continue without the ledger and may be repeated", "err", err)
 	}
 	return err == nil
+}
+
+// followLedger changes to the daemon's present ledger. That ledger must learn that config-invalid
+// was sent, or its end would not be.
+func (c *channel) followLedger() {
+	present := c.daemon.Ledger()
+	if present == c.ledger {
+		return
+	}
+	c.ledger = present
+	for key, n := range c.sent {
+		if key.Code == string(finding.ConfigInvalid) {
+			c.unsaved[key] = n
+		}
+	}
 }
 
 // lock keeps other agents from sending to the channel, and reads what they have sent. It
@@ -138,6 +157,7 @@ func (c *channel) update(changes entries) {
 
 // check sends what has changed, and the summary if it is due.
 func (c *channel) check(ctx context.Context, config policies.Channel, isLast bool) (hasSent bool, err error) {
+	c.followLedger()
 	for !c.lock(ctx, 2*config.Timeout+3*readTimeout) { // enough for two deliveries and the ledger calls
 		time.Sleep(time.Second) // once ctx has ended, the ledger counts as down
 	}
@@ -145,7 +165,10 @@ func (c *channel) check(ctx context.Context, config policies.Channel, isLast boo
 	readCtx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	status := c.daemon.Status(readCtx)
-	isFirstError := status.Err != nil && !c.unreadable
+	if c.daemon.Ledger() != c.ledger {
+		return false, nil // the reload that has changed it causes another check
+	}
+	isFirstError := status.Err != nil && !c.unreadable && c.ledger != nil
 	c.unreadable = status.Err != nil
 	if isFirstError {
 		return false, nil // the database may just be restarting
@@ -193,6 +216,9 @@ func (c *channel) compare(config policies.Channel, status fleet.Status, isStoppi
 		}
 	}
 	events, changes = c.dueEvents(fleet.Group(wanted), config.Remind)
+	if status.IsPartial { // it cannot show that anything has ended
+		return events, changes
+	}
 	for _, key := range slices.SortedFunc(maps.Keys(c.sent), compareKeys) {
 		old := c.sent[key]
 		// Another agent may have seen the problem after this status was derived.

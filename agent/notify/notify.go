@@ -26,7 +26,7 @@ const StopTimeout = 10 * time.Second
 // Daemon is what this package needs of the agent; see package daemon.
 type Daemon interface {
 	Config() *policies.Configuration
-	Ledger() *ledger.Ledger
+	Ledger() *ledger.Ledger // may be nil or change, until the configuration has been valid
 	Status(context.Context) fleet.Status
 	IsRetrying(target, task string) bool
 	OnReload(func())
@@ -52,7 +52,7 @@ func start(ctx context.Context, d Daemon, log *slog.Logger, sender sender) (stop
 				}
 			} else if stopping.Err() == nil {
 				c := &channel{
-					name: config.Name, daemon: d, log: log.With("channel", config.Name), sender: sender, holder: rand.Text(),
+					name: config.Name, daemon: d, ledger: d.Ledger(), log: log.With("channel", config.Name), sender: sender, holder: rand.Text(),
 					reloaded: make(chan struct{}, 1), sent: entries{}, unsaved: entries{}, summariesFrom: time.Now(),
 				}
 				c.subscribe(ctx, config)
@@ -79,6 +79,9 @@ func AlarmName(channel string) string { return "notify " + channel }
 // clearRemovedAlarms clears the alarms of channels that are no longer configured.
 // Otherwise only a successful delivery clears an alarm.
 func clearRemovedAlarms(ctx context.Context, d Daemon) {
+	if d.Config().IsPartial {
+		return
+	}
 	ctx, cancel := context.WithTimeout(ctx, ledgerTimeout)
 	defer cancel()
 	_ = d.Ledger().ReplaceAlarms(ctx, func(a ledger.Alarm) bool { // the next reload tries again

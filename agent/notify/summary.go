@@ -44,7 +44,7 @@ func (c *channel) sendSummary(ctx context.Context, config policies.Channel, stat
 		return nil
 	}
 	if last != nil || c.summariesFrom.Before(times[1].At) {
-		m := newSummary(ctx, c.daemon.Ledger(), config, status, Summary{From: times[0].At, To: times[1].At})
+		m := newSummary(ctx, c.ledger, config, status, Summary{From: times[0].At, To: times[1].At})
 		if err := c.send(ctx, config, m); err != nil {
 			return err
 		}
@@ -54,6 +54,7 @@ func (c *channel) sendSummary(ctx context.Context, config policies.Channel, stat
 }
 
 // newSummary returns a message with the totals for the period of s, and all current findings.
+// l may be nil.
 func newSummary(ctx context.Context, l *ledger.Ledger, config policies.Channel, status fleet.Status, s Summary) Message {
 	ctx, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
@@ -62,12 +63,19 @@ func newSummary(ctx context.Context, l *ledger.Ledger, config policies.Channel, 
 	for _, t := range status.Targets {
 		findings = append(findings, t.Findings...)
 		selected[t.Name] = true
-		if t.State == monitor.Unknown {
+		if t.State == monitor.Unknown && !status.IsPartial {
 			findings = append(findings, fleet.Finding{
 				Target:  t.Name,
 				Finding: finding.New(finding.RunOverdue, "no task has run yet").WithSeverity(finding.Warning).CompleteRemedy(mq.Target{}),
 			})
 		}
+	}
+	var events []Event
+	for _, f := range findings {
+		events = append(events, newEvent(f))
+	}
+	if l == nil {
+		return newMessage(typeSummary, config, "summary: "+countEvents(events), events, "The agent has not opened its ledger, so there are no totals.")
 	}
 	// A large fleet has too many runs in a day to hold them all in memory.
 	for since := s.From; since.Before(s.To); since = since.Add(time.Hour) {
@@ -75,10 +83,6 @@ func newSummary(ctx context.Context, l *ledger.Ledger, config policies.Channel, 
 		if err := s.addRuns(ctx, l, hour, selected); err != nil {
 			return newMessage(typeSummary, config, "summary: the ledger cannot be read", nil, excerpt(err.Error()))
 		}
-	}
-	var events []Event
-	for _, f := range findings {
-		events = append(events, newEvent(f))
 	}
 	intro := fmt.Sprintf("From %s to %s: %s (%s unsuccessful), %s deleted, %s freed.", formatTime(s.From, config), formatTime(s.To, config),
 		humanize.Count(s.Runs, "run"), humanize.Comma(s.Unsuccessful), humanize.Count(s.Deleted, "segment"), humanize.Bytes(s.BytesFreed))

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"slices"
@@ -156,11 +157,15 @@ func (s *Service) ValidateConfig(ctx context.Context, paths ...string) (*policie
 // ConfigFingerprint returns a hash of the configuration files and of those --policy
 // arguments in policyArgs that name files.
 func (s *Service) ConfigFingerprint(policyArgs []string) string {
-	paths := slices.DeleteFunc(slices.Clone(policyArgs), func(arg string) bool { return !policies.IsFile(arg) })
+	paths := policyFiles(policyArgs)
 	if path, ok := s.FindConfig(); ok {
 		paths = append(paths, path)
 	}
 	return policies.Fingerprint(paths...)
+}
+
+func policyFiles(policyArgs []string) []string {
+	return slices.DeleteFunc(slices.Clone(policyArgs), func(arg string) bool { return !policies.IsFile(arg) })
 }
 
 // SelectPolicies returns the policies with the given names or in the given files. Without
@@ -168,6 +173,9 @@ func (s *Service) ConfigFingerprint(policyArgs []string) string {
 func SelectPolicies(config *policies.Configuration, names []string) ([]policies.Policy, error) {
 	if len(names) > 0 {
 		selected, err := config.Find(names...)
+		if err != nil && !errors.As(err, new(policies.Diagnostics)) {
+			err = selectionError{err}
+		}
 		return selected, InvalidError(err)
 	}
 	if site := SitePolicies(config); len(site) > 0 {

@@ -26,8 +26,11 @@ func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 	for _, task := range tasksOn(target, slices.Concat(s.wholeSession().Policies, SitePolicies(s.Config))...) {
 		names = append(names, task.Store)
 	}
-	slices.Sort(names)
 	var disks disk.List
+	if s.Config.IsPartial {
+		names, disks = s.storesOfLastWatch(ctx, target)
+	}
+	slices.Sort(names)
 	for _, name := range slices.Compact(names) {
 		local, ok := s.state.Stores[name].(storeDirectory)
 		if !ok {
@@ -49,6 +52,23 @@ func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 		disks = append(disks, s.stateDisk())
 	}
 	return disks
+}
+
+// storesOfLastWatch returns the stores that a target has used, for a session without policies. Those
+// that cannot be read keep their last measurement, because the alarm of a disk would end without one.
+func (s *Session) storesOfLastWatch(ctx context.Context, target mq.Target) (readable []string, unreadable disk.List) {
+	last, _ := s.state.Ledger.Watch(ctx, target.Name) // the watch reads it again, and reports the error
+	for _, d := range last.Disks {
+		for _, role := range d.Roles {
+			name, isOfStore := role.StoreName()
+			if s.state.Stores[name] != nil {
+				readable = append(readable, name)
+			} else if isOfStore {
+				unreadable = append(unreadable, d.As(role))
+			}
+		}
+	}
+	return readable, unreadable
 }
 
 type storeDirectory interface {

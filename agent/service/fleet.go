@@ -29,7 +29,8 @@ func (s *Session) FleetConfig() fleet.Config {
 	config := fleet.Config{
 		Policies:           s.Policies,
 		Editor:             s.editor(),
-		Selected:           len(s.selection.Policies) > 0,
+		Selected:           len(s.selection.Policies) > 0 && !s.Config.IsPartial,
+		IsPartial:          s.Config.IsPartial,
 		Targets:            s.targets.list,
 		OtherHostTargets:   s.OtherHostTargets(),
 		IsLocalElsewhere:   map[string]bool{},
@@ -38,6 +39,9 @@ func (s *Session) FleetConfig() fleet.Config {
 		DiskWarningPercent: s.diskWarningPercent,
 		StateDisk:          s.stateDisk,
 		Clocks:             s.simulatedClocks,
+	}
+	if s.Config.IsPartial { // a store that it lacks has not been removed
+		config.Stores = nil
 	}
 	for name, conn := range s.targets.connections {
 		config.IsLocalElsewhere[name] = conn.otherHost != nil

@@ -173,6 +173,9 @@ func (s *Session) CheckStoreSecrets() error {
 // AttachLedger sets the ledger that answers queries about holds, notes and history.
 func (s *Session) AttachLedger(l *ledger.Ledger) { s.state.Ledger = l }
 
+// HasLedger reports whether a ledger is attached.
+func (s *Session) HasLedger() bool { return s.state.Ledger != nil }
+
 func (s *Session) attachedLedger() *ledger.Ledger { return s.state.Ledger }
 
 func (s *Session) close() { s.CloseLedger(s.state.Ledger) }

@@ -27,6 +27,12 @@ type targetSet struct {
 	onOtherHosts []mq.Target                   // removed from list by skipOtherHosts
 }
 
+// newTargetSet returns a set in which no target is selected yet.
+func newTargetSet(config *policies.Configuration, all []mq.Target) targetSet {
+	byHost := sync.OnceValue(func() map[string][]mq.Target { return groupByHost(config, all) })
+	return targetSet{all: all, byHost: byHost, connections: make(map[string]connection)}
+}
+
 // estateDirs returns the estates of the simulated targets.
 func (t targetSet) estateDirs() []string {
 	var dirs []string
@@ -56,8 +62,7 @@ func (s *Session) resolveTargets(ctx context.Context, config *policies.Configura
 		return targetSet{}, InvalidError(err)
 	}
 	selected, err := selectTargets(all, selection.Targets)
-	targets := targetSet{all: all, connections: make(map[string]connection)}
-	targets.byHost = sync.OnceValue(func() map[string][]mq.Target { return groupByHost(config, all) })
+	targets := newTargetSet(config, all)
 	for _, t := range selected {
 		if _, seen := targets.connections[t.Name]; !seen && err == nil {
 			targets.list = append(targets.list, t)
@@ -95,7 +100,7 @@ func selectTargets(all []mq.Target, patterns []string) (selected []mq.Target, er
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 && err == nil {
-			err = fmt.Errorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))
+			err = selectionError{fmt.Errorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))}
 		}
 		selected = append(selected, matched...)
 	}
@@ -240,7 +245,11 @@ func (s *Session) skipOtherHosts(patterns []string) error {
 	t.list = slices.DeleteFunc(t.list, func(target mq.Target) bool { return !isHere(target) })
 	for _, pattern := range slices.Concat(patterns, []string{"*"}) {
 		if others := matchTargets(t.onOtherHosts, pattern); len(others) > 0 && len(matchTargets(t.list, pattern)) == 0 {
-			return InvalidError(t.connections[others[0].Name].otherHost)
+			err := t.connections[others[0].Name].otherHost
+			if slices.Contains(patterns, pattern) {
+				err = selectionError{err}
+			}
+			return InvalidError(err)
 		}
 	}
 	if len(t.onOtherHosts) > 0 {

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/history"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
@@ -227,9 +228,13 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 	if err != nil {
 		return data, err
 	}
+	l := h.daemon.Ledger()
+	if l == nil {
+		return data, daemon.ErrNoLedger
+	}
 	// One more run shows whether there is another page.
 	data.Filter = ledger.Filter{Target: r.FormValue("target"), Before: r.FormValue("before"), Limit: limit + 1}
-	data.Runs, err = history.Runs(r.Context(), h.daemon.Ledger(), data.Filter)
+	data.Runs, err = history.Runs(r.Context(), l, data.Filter)
 	if len(data.Runs) > limit {
 		data.Runs = data.Runs[:limit]
 		data.Next = withParameter(r, "before", data.Runs[limit-1].ID)
@@ -239,7 +244,11 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 
 // run returns the record of a run, or its part about the parameter "target".
 func (h *handler) run(r *http.Request) (record.Record, error) {
-	rec, err := h.daemon.Ledger().RunSoFar(r.Context(), r.PathValue("id"))
+	l := h.daemon.Ledger()
+	if l == nil {
+		return record.Record{}, daemon.ErrNoLedger
+	}
+	rec, err := l.RunSoFar(r.Context(), r.PathValue("id"))
 	if target := r.FormValue("target"); err == nil && target != "" {
 		rec = rec.Only(target)
 		if len(rec.Targets)+len(rec.Run.Skipped) == 0 {

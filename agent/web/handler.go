@@ -140,6 +140,8 @@ func (h *handler) writeError(w http.ResponseWriter, r *http.Request, err error) 
 	case ok:
 	case errors.Is(err, ledger.ErrNoRun):
 		response = errorf(http.StatusNotFound, "%v", err)
+	case errors.Is(err, daemon.ErrNoLedger):
+		response = errorf(http.StatusServiceUnavailable, "%v", err)
 	default:
 		response = errorf(http.StatusInternalServerError, "%v", err)
 		if r.Context().Err() == nil {

@@ -50,6 +50,16 @@ func Manifests(store string) Role { return Role("manifests " + store) }
 // IsStore reports whether r is the role of a directory store.
 func (r Role) IsStore() bool { return strings.HasPrefix(string(r), string(Store(""))) }
 
+// StoreName returns the name of the store, if r is a result of [Store] or [Manifests].
+func (r Role) StoreName() (name string, ok bool) {
+	for _, prefix := range []Role{Store(""), Manifests("")} {
+		if name, ok := strings.CutPrefix(string(r), string(prefix)); ok {
+			return name, true
+		}
+	}
+	return "", false
+}
+
 // The names of the disks on IBM i.
 const (
 	JournalASP = "ASP"

@@ -56,8 +56,9 @@ var healthCatalog = []Entry{
 		Remedy: "With PostgreSQL, check the database server and the connection to it. With SQLite, find out which process has locked the file. " +
 			"Nothing is deleted meanwhile, and running agents continue by themselves when the ledger is back."},
 	{Code: ConfigInvalid, Severity: Critical, BlocksDeletion: true,
-		Meaning: "The configuration files have changed, and an agent could not load them. " +
-			"The agent keeps to its previous schedules, but deletes nothing until the errors are corrected.",
+		Meaning: "An agent could not load its configuration files, and deletes nothing until the errors are corrected. " +
+			"If the files have changed while the agent was running, it keeps to its previous schedules. " +
+			"If they were invalid at its start, it runs no task, and only watches the targets that it can read.",
 		Remedy: "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},
 	{Code: ConfigDiffers, Severity: Warning, BlocksDeletion: false,
 		Meaning: "For more than ten minutes, running agents have had different settings for keeping the log of one target, such as different recovery windows. " +

@@ -2,9 +2,11 @@ package commands
 
 import (
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/daemon"
@@ -63,5 +65,43 @@ policy "nightly" {
 	})
 	if err != nil {
 		t.Fatal(err)
+	}
+}
+
+// Files that are valid for other commands may still give an agent nothing that it can run.
+func TestAgentCannotRunConfiguration(t *testing.T) {
+	t.Parallel()
+	const target = "queue_manager \"ORDERS\" {\nplatform = \"ibmi\"\nconnection \"transcript\" { path = \"orders.mqt\" }\n}\n"
+	const schedule = "schedule {\ncron = \"0 4 * * *\"\ntimezone = \"UTC\"\n}\n"
+	policy := func(settings string) string {
+		return "policy \"nightly\" {\n" + settings + "task \"journal\" \"receivers\" {\ntargets = [\"ibmi/*\"]\nstrategy = \"conservative\"\n}\n}\n"
+	}
+	for want, test := range map[string]struct{ site, policyFile string }{
+		"no task has a schedule":               {site: target + policy("")},
+		"there are no targets":                 {site: policy(schedule)},
+		"ibmi/ORDERS is a recorded transcript": {site: target + policy(schedule+"mode = \"apply\"\n")},
+		"duplicate task nightly/receivers":     {site: target + policy(schedule), policyFile: policy(schedule)},
+		`no argument "keep_for"`:               {site: target + policy(schedule), policyFile: policy("keep_for = 1\n")},
+	} {
+		home := t.TempDir()
+		a := mqhktest.NewApp()
+		a.ConfigPath, a.StateDir = filepath.Join(home, "mqhk.d"), filepath.Join(home, "state")
+		a.Log = slog.New(slog.DiscardHandler)
+		harness.WriteFile(t, filepath.Join(a.ConfigPath, "orders.mqt"), ">>> QMGR ORDERS ibmi\n")
+		harness.WriteFile(t, filepath.Join(a.ConfigPath, "site.hcl"), test.site)
+		var selection service.Selection
+		if test.policyFile != "" {
+			selection.Policies = []string{"nightly", filepath.Join(home, "other.hcl")}
+			harness.WriteFile(t, selection.Policies[1], test.policyFile)
+		}
+		err := daemon.With(t.Context(), a.Service(), selection, func(d *daemon.Daemon) error {
+			if findings := d.Status(t.Context()).Findings; len(findings) != 1 || !strings.Contains(findings[0].Message, want) || len(d.Tasks()) > 0 {
+				t.Errorf("the findings are %v and the tasks %v, want only %q", findings, d.Tasks(), want)
+			}
+			return nil
+		})
+		if err != nil {
+			t.Errorf("%s: the agent does not start: %v", want, err)
+		}
 	}
 }

@@ -149,6 +149,7 @@ func TestDifferentRules(t *testing.T) {
 	t.Run("loss", func(t *testing.T) { testLoss(newHostPair(t, server)) })
 	t.Run("given up", func(t *testing.T) { testGivenUp(newHostPair(t, server)) })
 	t.Run("shortened", func(t *testing.T) { testShortened(newHostPair(t, server)) })
+	t.Run("invalid at the start", func(t *testing.T) { testInvalidAtStart(newHostPair(t, server)) })
 	t.Run("retired", func(t *testing.T) { testRetired(newHostPair(t, server)) })
 	t.Run("unknown store", func(t *testing.T) { testUnknownStore(newHostPair(t, server)) })
 	t.Run("own instance", func(t *testing.T) { testOwnInstance(newHostPair(t, server)) })
@@ -234,6 +235,32 @@ func testShortened(p hostPair) {
 	p.configure("a", `"1d"`, `"2d"`) // a longer window needs a run, which the agent makes
 	p.sim("advance", "1h")
 	p.recheck(func(promise ledger.WindowPromise) bool { return promise.Window == 48*time.Hour })
+}
+
+// An agent that cannot read its policy keeps the promise of its window. One that cannot read its
+// ledger block creates no other ledger, and opens the shared one after the correction.
+func testInvalidAtStart(p hostPair) {
+	p.expect("a", 0, "", "run")
+	for mistake, hasLedger := range map[[2]string]bool{{"unsaved", "unsavd"}: true, {"MQHK_LEDGER_URL", "MQHK_UNSET"}: false} {
+		p.configure("a", mistake[:]...)
+		p.withAgent("a", new(time.Now()), func(d *daemon.Daemon) {
+			if (d.Ledger() != nil) != hasLedger {
+				p.t.Errorf("%s: the ledger is %v", mistake[1], d.Ledger())
+			}
+			if hasLedger {
+				p.expect("b", 3, "config-invalid", "status")
+			}
+			p.configure("a")
+			d.Reload(p.t.Context())
+			promises, err := d.Ledger().WindowPromises(p.t.Context(), "QM1")
+			if len(promises) != 1 || !promises[0].Includes(d.Ledger().HostID()) {
+				p.t.Errorf("%s: the promises are %v (error %v)", mistake[1], promises, err)
+			}
+		})
+	}
+	if _, err := os.Stat(filepath.Join(p.dir, "a", service.LedgerDirName, ledger.FileName)); err == nil {
+		p.t.Error("the agent has created an SQLite ledger")
+	}
 }
 
 func (p hostPair) shorten() {

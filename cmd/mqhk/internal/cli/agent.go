@@ -27,8 +27,7 @@ func (a *app) agentCommand() *cobra.Command {
 		Short: "Run the scheduler in the foreground",
 		Long: `Run each scheduled task at the times set in its policy. A task makes only dry runs
 unless it is in mode "apply". At startup the agent logs each task and its next
-run; use "mqhk next" to see later runs. The agent exits with status 4 if the
-configuration is invalid, no task has a schedule, or no task matches a target.
+run; use "mqhk next" to see later runs.
 
 Runs that were missed while no agent was running are logged, and one late run
 replaces them (see catch_up_within in the schedule). Several agents may share a
@@ -43,6 +42,12 @@ changes. A change to a file that the configuration names, such as a key or a
 password file, also causes a reload. Running tasks finish with the old
 configuration. If the new configuration is invalid, the old schedules continue,
 but nothing is deleted until the errors are corrected.
+
+The agent also starts if the configuration is invalid, no task has a schedule, or
+no task matches a target. It then runs no task, watches the targets that it can
+read, and reports config-invalid. It begins its work when the files are corrected.
+Only a mistake in its flags, its user or its state directory makes it exit with
+status 4. See docs/guides/operating.md.
 
 SIGTERM or SIGINT stops the agent. It waits up to a minute for the current
 actions, records the runs, and exits with 0. When it starts again, it finishes

@@ -28,7 +28,7 @@ type windowsService struct {
 	code  int
 }
 
-// Execute implements [svc.Handler]. The service is running once its configuration is loaded.
+// Execute implements [svc.Handler]. The service is running once it has read its configuration, valid or not.
 func (s *windowsService) Execute(_ []string, requests <-chan svc.ChangeRequest, status chan<- svc.Status) (isOwnCode bool, code uint32) {
 	status <- svc.Status{State: svc.StartPending, WaitHint: 60_000}
 	log := io.Discard // housekeeping matters more than its log
