@@ -12,6 +12,46 @@ for dir in /etc/mqhk /var/lib/mqhk; do
   [ -e "$dir" ] || install -d -m 700 -o mqhk -g mqhk "$dir"
 done
 
+# service_property NAME prints a property of the service, or nothing without systemd.
+service_property() {
+  [ ! -d /run/systemd/system ] || systemctl show --property="$1" --value mqhk.service
+}
+
+# Prints the service's environment as lines NAME=VALUE. The files are not sourced, because
+# systemd allows characters such as & and $ in a value without quotes.
+service_environment() {
+  service_property Environment | xargs -r printf '%s\n'
+  files="$(service_property EnvironmentFiles | sed 's/ (ignore_errors=.*//')"
+  echo "${files:-/etc/default/mqhk}" | while read -r file; do
+    [ ! -r "$file" ] || sed -nE "s/^\s*([A-Za-z_][A-Za-z0-9_]*)\s*=\s*(\"(.*)\"|'(.*)'|(.*\S))\s*$/\1=\3\4\5/p" "$file" | awk 1
+  done
+}
+
+# Prints the errors that this version finds in the configuration. The result depends on the user
+# and on the secrets in the environment. They go through a pipe, because every user can read
+# a command line. The check starts the site's plugins, so it must not have root's terminal.
+check_configuration() {
+  ls /etc/mqhk/*.hcl >/dev/null 2>&1 || return 0
+  user="$(service_property User)"
+  user="${user:-$(stat -c %U /var/lib/mqhk)}"
+  # shellcheck disable=SC2016 # the inner shell expands it
+  validate='while IFS= read -r setting; do [ -z "$setting" ] || export "$setting"; done
+    exec /usr/bin/mqhk policy validate --config /etc/mqhk --state /var/lib/mqhk'
+  output="$(cd / && service_environment |
+    env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
+      setsid --wait timeout 60 runuser -u "$user" -- sh -c "$validate" 2>&1)"
+  case $? in
+  0) ;;
+  4)
+    printf 'mqhk: this version finds errors in /etc/mqhk:\n\n%s\n\n' "$output"
+    echo "mqhk: nothing is deleted until you correct them. A running agent raises an alarm meanwhile."
+    ;;
+  *) printf 'mqhk: cannot check /etc/mqhk; run "mqhk policy validate" as the user %s\n%s\n' "$user" "$output" ;;
+  esac
+}
+
+check_configuration >&2 || true
+
 # Restart the agent only if it is running. A failure is in the journal and must not leave
 # the package half installed.
 if [ -d /run/systemd/system ]; then
