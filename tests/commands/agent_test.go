@@ -105,3 +105,31 @@ func TestAgentCannotRunConfiguration(t *testing.T) {
 		}
 	}
 }
+
+// While the files stay invalid, an agent gains the channels and targets that are corrected, and
+// loses none through a further mistake.
+func TestPartialConfigurationOnlyGrows(t *testing.T) {
+	t.Parallel()
+	const channel = "notify \"chat\" {\nkind = \"webhook\"\nurl = \"http://localhost:1/\"\n}\n"
+	const target = "queue_manager \"QM1\" {\nplatform = \"multiplatforms\"\nconnection \"local\" {}\n}\n"
+	a := mqhktest.NewApp()
+	a.ConfigPath, a.StateDir = t.TempDir(), filepath.Join(t.TempDir(), "state")
+	a.Log = slog.New(slog.DiscardHandler)
+	harness.WriteFile(t, filepath.Join(a.ConfigPath, "policy.hcl"), "policy {")
+	err := daemon.With(t.Context(), a.Service(), service.Selection{}, func(d *daemon.Daemon) error {
+		if d.Ledger() != nil {
+			t.Error("the agent has created a ledger, although the file that names the site's may be missing")
+		}
+		for _, site := range []string{channel + target, channel + target + "}", channel} {
+			harness.WriteFile(t, filepath.Join(a.ConfigPath, "site.hcl"), site)
+			d.Reload(t.Context())
+			if channels, targets := d.Config().Channels, d.Status(t.Context()).Targets; len(channels) != 1 || len(targets) != 1 {
+				t.Errorf("the agent has %d channels and %d targets with:\n%s", len(channels), len(targets), site)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+}
