@@ -44,7 +44,7 @@ check_configuration() {
   0) ;;
   4)
     printf 'mqhk: this version finds errors in /etc/mqhk:\n\n%s\n\n' "$output"
-    echo "mqhk: nothing is deleted until you correct them. A running agent raises an alarm meanwhile."
+    echo "mqhk: correct them now. An agent that cannot load its files deletes nothing, and raises an alarm."
     ;;
   *) printf 'mqhk: cannot check /etc/mqhk; run "mqhk policy validate" as the user %s\n%s\n' "$user" "$output" ;;
   esac
