@@ -24,6 +24,9 @@ func Location(dir, url string) string {
 	return postgres.Describe(url)
 }
 
+// IsValidURL reports whether url can be parsed as that of a PostgreSQL database.
+func IsValidURL(url string) bool { return postgres.IsValidURL(url) }
+
 // TemporaryFailures returns how many operations have failed because the database was unreachable or full. A
 // run compares two values, because some of its ledger errors become findings or results.
 func (l *Ledger) TemporaryFailures() int64 {

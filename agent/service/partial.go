@@ -118,8 +118,7 @@ func (s *Session) OpenAgentLedger(ctx context.Context) (*ledger.Ledger, error) {
 // HasMalformedLedgerURL reports whether the ledger block has a URL that names no database. Loading
 // the configuration does not check that.
 func (s *Session) HasMalformedLedgerURL() bool {
-	const unnamed = "PostgreSQL" // the location of a URL that cannot be parsed
-	return s.Config.Ledger.IsShared() && ledger.Location("", s.Config.Ledger.URL.Reveal()) == unnamed
+	return s.Config.Ledger.IsShared() && !ledger.IsValidURL(s.Config.Ledger.URL.Reveal())
 }
 
 // Includes reports whether s has every channel and every selected target of other.

@@ -96,6 +96,12 @@ func Describe(url string) string {
 	return fmt.Sprintf("PostgreSQL database %s on %s:%d", cmp.Or(config.Database, config.User), config.Host, config.Port)
 }
 
+// IsValidURL reports whether url can be parsed.
+func IsValidURL(url string) bool {
+	_, err := parseURL(url)
+	return err == nil
+}
+
 func parseURL(url string) (*pgx.ConnConfig, error) {
 	const advice = "write postgres://USER:PASSWORD@HOST:PORT/DATABASE, with special characters percent-encoded"
 	scheme, rest, _ := strings.Cut(url, "://")
