@@ -38,8 +38,7 @@ func (r *reader) open(raw *hclsyntax.Block) *block {
 	}
 	b.at = r.source.pos(header)
 	if b.Name == "target" {
-		at := r.source.pos(raw.Body.Range())
-		b.body = string(r.source.text[at.from:at.to])
+		b.body = r.source.pos(raw.Body.Range()).text()
 	}
 	if len(b.labels) != len(strings.Fields(b.Labels)) {
 		r.diags.add(b.at, "wrong number of labels", "write %s { ... }", strings.TrimSpace(b.Name+" "+b.Labels))
@@ -48,6 +47,8 @@ func (r *reader) open(raw *hclsyntax.Block) *block {
 	for name, attribute := range raw.Body.Attributes {
 		if field, declared := b.field(name); declared || b.hasSettings {
 			b.args[name] = r.readArgument(b, field, attribute)
+		} else if removed := removedArguments[b.Name]; removed.Name == name {
+			b.args[name] = r.readArgument(b, removed, attribute)
 		}
 	}
 	for _, nested := range r.knownBlocks(b.BlockType, raw.Body) {

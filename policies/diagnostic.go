@@ -82,6 +82,15 @@ func (diags *Diagnostics) warn(at Position, summary, format string, args ...any)
 	*diags = append(*diags, d)
 }
 
+// reword replaces the text of the diagnostics at a position.
+func (diags Diagnostics) reword(at Position, summary, detail string) {
+	for i, d := range diags {
+		if d.File == at.File && d.Line == at.Line && d.Column == at.Column {
+			diags[i] = newDiagnostic(at, summary, detail)
+		}
+	}
+}
+
 // unless returns "" if ok is set, and otherwise the formatted text.
 func unless(ok bool, format string, args ...any) string {
 	if ok {

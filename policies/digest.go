@@ -41,9 +41,8 @@ func (p Policy) properties(t Task) properties {
 			slices.Sort(windows)
 			all["schedule blackout"] = quoteAll(windows)
 		}
-	} else {
-		all["mode"] = strconv.Quote(string(p.ModeOf(t)))
 	}
+	all["mode"] = strconv.Quote(string(p.ModeOf(t)))
 	if trigger := p.TriggerOf(t); trigger != nil && *trigger != defaultTrigger {
 		all.addFields("schedule trigger ", *trigger)
 	}
@@ -77,7 +76,16 @@ func (p Policy) byTask() map[string]properties {
 // description do not matter, and nor do the blocks of other targets. Config settings are hashed
 // as written, since only the plugin knows their defaults.
 func Digest(p Policy) string {
-	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", p.byTask()))) // fmt sorts maps
+	tasks := p.byTask()
+	for _, t := range p.AllTasks() {
+		// Ledgers and saved plans have digests that were made with this path. With another, an
+		// unchanged policy would seem to have changed.
+		if all := tasks[t.Name]; p.ScheduleOf(t) != nil {
+			all["schedule mode"] = all["mode"]
+			delete(all, "mode")
+		}
+	}
+	return fmt.Sprintf("%x", sha256.Sum256(fmt.Appendf(nil, "%q", tasks))) // fmt sorts maps
 }
 
 // SettingsDigest is equal for two tasks that plan the same on a target, whatever their names,

@@ -144,8 +144,7 @@ func draftOf(b *block) *draft {
 	d := &draft{header: headerOf(b.Name, b.labels...)}
 	inFileOrder := func(x, y setting) int { return cmp.Compare(x.namePos.from, y.namePos.from) }
 	for _, argument := range slices.SortedFunc(maps.Values(b.args), inFileOrder) {
-		at := argument.value.at
-		d.set(argument.name, string(at.source.text[at.from:at.to]))
+		d.set(argument.name, argument.value.at.text())
 	}
 	d.blocks = mapSlice(b.blocks, draftOf)
 	return d
@@ -209,9 +208,6 @@ func (p Policy) SetsModePlan(t Task) bool {
 // Setting returns the value that a setting has for a task of p, in the syntax of a policy file.
 // setting is as in [Change]. The result is "" if there is neither a value nor a known default.
 func (c *Configuration) Setting(p Policy, t Task, setting string) string {
-	if setting == "mode" {
-		return FormatValue(0, p.ModeOf(t))
-	}
 	if value, ok := p.properties(t)[strings.Replace(setting, ".", " ", 1)]; ok {
 		return value
 	}

@@ -37,7 +37,6 @@ func (r *reader) extend(b *block) *block {
 			task.args["targets"] = targets
 		}
 	}
-	delete(merged.args, "mode") // b may set it in its schedule block
 	merged.override(b)
 	merged.blocks = slices.DeleteFunc(merged.blocks, func(inner *block) bool {
 		return inner.args["targets"].inherited && len(inner.list("targets")) == 0

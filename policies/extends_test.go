@@ -71,7 +71,6 @@ func TestExtendsOverrides(t *testing.T) {
 		{"retries and timeout", "schedule {\nretries = 5\ntimeout = \"30m\"\n}",
 			func(p Policy, t Task) string { return fmt.Sprint(p.ScheduleOf(t).Retries, p.ScheduleOf(t).Timeout) }, schedules("5 30m0s", "5 30m0s")},
 		{"mode", `mode = "apply"`, schedule, schedules("0 2 * * * UTC apply", "0 * * * * UTC apply")},
-		{"mode in schedule", `schedule { mode = "apply" }`, schedule, schedules("0 2 * * * UTC apply", "0 * * * * UTC apply")},
 		{"cron", `schedule { cron = "30 4 * * 6" }`, schedule, schedules("30 4 * * 6 UTC plan", "0 * * * * UTC plan")},
 		{"mode and zone", "mode = \"apply\"\nschedule { timezone = \"Asia/Tokyo\" }", schedule,
 			schedules("0 2 * * * Asia/Tokyo apply", "0 * * * * Asia/Tokyo apply")},
@@ -139,7 +138,7 @@ func TestExtendsWarnings(t *testing.T) {
 	}
 	const site = "}\nqueue_manager \"QM1\" {\nplatform = \"multiplatforms\"\nconnection \"local\" {}"
 	for body, want := range map[string]string{
-		`schedule { mode = "apply" }`:             "",
+		`schedule { retries = 5 }`:                "",
 		`schedule { cron = "0 3 * * *" }`:         "3:1: warning: no timezone",
 		`schedule { timezone = "Europe/Berlin" }`: `2:11: warning: suspicious schedule: 02:00 is skipped in spring (cron = "0 2 * * *")`,
 		"targets = [\"QM1\"]\n" + site:            "",

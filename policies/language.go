@@ -105,7 +105,7 @@ var language = []BlockType{{
 		"If you rename a target, rename its blocks too. Give each instance of a queue manager the same block.",
 	Fields: []schema.Field{
 		{Name: "mode", Kind: schema.String, OneOf: modeNames,
-			Doc: "Mode of the tasks and store tasks on this target, also if the policy sets its mode in a `schedule`. " +
+			Doc: "Mode of the tasks and store tasks on this target. " +
 				"If a task of the policy sets a mode too, `plan` wins. To override that task's `plan`, set `mode` in a `task` block here (default that of the policy)."},
 		{Name: "store", Kind: schema.String,
 			Doc: "The store of each task that can save this target's receivers, extents, diagnostic files or configuration backups (default that of each task)."},
@@ -126,7 +126,6 @@ var language = []BlockType{{
 			Doc: "Minute, hour, day of month, month and day of week; or `@hourly`, `@daily`, `@weekly`, `@monthly`, `@yearly`, " +
 				"or an interval of at least a minute, such as `@every 90m`. If you give both a day of month and a day of week, the task runs on both."},
 		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `cron`, as Area/City or `UTC`. Omitting it causes a warning."},
-		{Name: "mode", Kind: schema.String, OneOf: modeNames, Doc: "Another place to set the `mode` of the policy or task that contains this schedule."},
 		{Name: "catch_up_within", Kind: schema.Duration, Default: 6 * time.Hour, Max: int64(7 * day),
 			Doc: "How late the agent may start a run that it has missed, or a make-up run for an apply that could not do its work. " +
 				"With the default, the run of 02:00 can start until 08:00. Several missed runs are replaced by one run. " +

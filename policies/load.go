@@ -133,6 +133,7 @@ func readAll(checks Checks, paths []string) *reader {
 		*r.diags = append(*r.diags, r.config.checkBase(p)...)
 		r.config.markExternalStores(p.Tasks)
 	}
+	r.explainRemovedArguments()
 	if allFilesRead { // an unreadable file may define the names that seem to be missing
 		for _, p := range r.config.Policies {
 			*r.diags = append(*r.diags, r.config.checkStoreReferences(p)...)

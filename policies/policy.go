@@ -154,7 +154,7 @@ const (
 type Schedule struct {
 	Cron          string        `hcl:"cron"`     // cron expression; validated by the function in Checks.Cron
 	Timezone      string        `hcl:"timezone"` // Area/City or UTC
-	Mode          Mode          `hcl:"mode"`
+	Mode          Mode          // of the policy, task or store task that has the schedule
 	CatchUpWithin time.Duration `hcl:"catch_up_within"` // how late a missed run may still start
 	Jitter        time.Duration `hcl:"jitter"`          // maximum start delay
 	Timeout       time.Duration `hcl:"timeout"`         // maximum duration of one run

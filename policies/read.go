@@ -200,11 +200,8 @@ func (r *reader) readStoreTask(b *block, p *Policy) {
 	}
 }
 
-// modeOf returns the mode that is set in b or in its schedule block, or else inherited.
+// modeOf returns the mode that is set in b, or else inherited.
 func modeOf(b *block, inherited Mode) Mode {
-	if s := b.single("schedule"); s != nil && s.has("mode") {
-		return Mode(s.text("mode"))
-	}
 	if b.has("mode") {
 		return Mode(b.text("mode"))
 	}
@@ -224,9 +221,6 @@ func (r *reader) readSchedule(parent *block, p Policy) *Schedule {
 	}
 	if b == nil {
 		b = &block{BlockType: declaredBlock("schedule"), at: parent.at}
-	}
-	if b.has("mode") && parent.has("mode") {
-		r.diags.add(b.pos("mode"), "mode set twice", "it is also set at %s; remove one of them", parent.pos("mode"))
 	}
 	s := &Schedule{At: b.at}
 	if p.Schedule == nil {

@@ -35,6 +35,9 @@ type setting struct {
 	inherited bool // from a bundled policy
 }
 
+// source returns the argument as it is written, with single spaces around the equals sign.
+func (s setting) source() string { return s.name + " = " + s.value.at.text() }
+
 // Dir returns the directory against which relative paths in the settings are resolved.
 func (s Settings) Dir() string { return filepath.Dir(s.at.File) }
 

@@ -95,6 +95,9 @@ func (p Position) String() string {
 	return fmt.Sprintf("%s:%d:%d", p.File, p.Line, p.Column)
 }
 
+// text returns the part of the file that p marks.
+func (p Position) text() string { return string(p.source.text[p.from:p.to]) }
+
 func (p Position) withoutColumn() string { return fmt.Sprintf("%s:%d", p.File, p.Line) }
 
 // hidden replaces text in a diagnostic that may be a secret.

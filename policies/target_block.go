@@ -93,10 +93,10 @@ func mergeTargetBlock(general Policy, target *block) *block {
 	}
 	for _, task := range slices.Concat(merged.all("task"), merged.all("store_task")) {
 		if Mode(target.text("mode")) == Plan { // with apply, a task that sets plan keeps that mode
-			task.unset("mode")
+			delete(task.args, "mode")
 		}
 		if target.valid("recovery_window") {
-			task.unset("recovery_window")
+			delete(task.args, "recovery_window")
 		}
 	}
 	for _, task := range merged.all("task") {
@@ -228,18 +228,7 @@ func (b *block) merge(other *block) {
 	}
 }
 
-func (b *block) set(argument setting) {
-	b.unset(argument.name)
-	b.args[argument.name] = argument
-}
-
-// unset removes an argument. A mode can also stand in the block's schedule.
-func (b *block) unset(name string) {
-	delete(b.args, name)
-	if schedule := b.single("schedule"); schedule != nil && name == "mode" {
-		delete(schedule.args, name)
-	}
-}
+func (b *block) set(argument setting) { b.args[argument.name] = argument }
 
 // find returns the nested block with a header, or nil.
 func (b *block) find(kind string, labels ...string) *block {

@@ -19,10 +19,10 @@ func TestRetentionConstraints(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "site.hcl")
 	text := `
 policy "night" {
+  mode = "apply"
   schedule {
     cron     = "0 2 * * *"
     timezone = "Europe/Berlin"
-    mode     = "apply"
   }
   task "journal" "orders" {
     targets  = ["ibmi/ORDERS"]
@@ -31,10 +31,10 @@ policy "night" {
   task "journal" "watched" {
     targets  = ["ibmi/*"]
     strategy = "fast-startup"
+    mode = "plan"
     schedule {
       cron     = "@daily"
       timezone = "UTC"
-      mode     = "plan"
     }
   }
   task "journal" "deletes-none" {

@@ -43,10 +43,10 @@ type site struct {
 
 const sitePolicy = `
 policy "nightly" {
+  mode = "apply"
   schedule {
     cron     = "0 2 * * *"
     timezone = "Europe/Berlin"
-    mode     = "apply"
   }
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]

@@ -135,10 +135,10 @@ func TestConcurrentAgentAndApply(t *testing.T) {
 	// due half an hour ago.
 	lastDue := time.Now().UTC().Truncate(time.Minute).Add(-30 * time.Minute)
 	nightly := strings.NewReplacer(`policy "images" {`, fmt.Sprintf(`policy "nightly" {
+  mode = "apply"
   schedule {
     cron     = "%d * * * *"
     timezone = "UTC"
-    mode     = "apply"
   }`, lastDue.Minute())).Replace(harness.SiteConfig[strings.Index(harness.SiteConfig, `policy "images"`):strings.Index(harness.SiteConfig, `policy "saves"`)])
 	ct.Must(os.WriteFile(ct.Path("mqhk.d", "nightly.hcl"), []byte(nightly), 0o600))
 	// Make the ledger's newest scheduled run three hours older, so that the agent has

@@ -25,7 +25,7 @@ import (
 
 const day = 24 * time.Hour
 
-// Settings of a schedule. The clock starts on Saturday, 1 January 2000, at midnight.
+// Settings of a task and its schedule. The clock starts on Saturday, 1 January 2000, at midnight.
 const (
 	nightly      = "cron = \"0 0 * * *\"\n"
 	weekly       = "cron = \"0 0 * * 6\"\n"
@@ -33,18 +33,22 @@ const (
 	changeFreeze = "blackout {\nfrom = \"2000-01-01\"\nto = \"2000-01-20\"\n}\n"
 )
 
-func task(plugin, name, schedule string) string {
+// task returns a task block. settings are those of its schedule, and may include applies.
+func task(plugin, name, settings string) string {
 	body := "targets = [\"multiplatforms/*\"]\n"
+	if strings.Contains(settings, applies) {
+		body += applies
+	}
 	if plugin == "archive" {
 		body += "strategy = \"conservative\"\n"
 	}
-	if schedule != "" {
+	if schedule := strings.Replace(settings, applies, "", 1); schedule != "" {
 		body += "schedule {\n" + schedule + "}\n"
 	}
 	return fmt.Sprintf("task %q %q {\n%s}\n", plugin, name, body)
 }
 
-func logs(schedule string) string { return task("archive", "logs", schedule) }
+func logs(settings string) string { return task("archive", "logs", settings) }
 
 // builtins is what the agent knows of the plugins that the tests name.
 var builtins = policies.Checks{

@@ -32,7 +32,7 @@ policy "twice" {
   mode    = "apply"
 
   schedule {
-    mode     = "apply"        # ERROR: mode set twice: it is also set at testdata/invalid/extends.hcl:32:13
+    mode     = "apply"        # ERROR: remove mode = "apply" from the schedule block; policy "twice" has mode = "apply" in line 32
     cron     = "TZ=UTC 0 * *" # ERROR: invalid schedule
     timezone = "Berlin"       # ERROR: unknown time zone
   }

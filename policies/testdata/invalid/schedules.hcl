@@ -1,7 +1,7 @@
 policy "a" {
+  mode = "aply" # ERROR: invalid value for mode: "aply" is not valid; did you mean "apply"?
   schedule { # ERROR: missing cron
     timezone = "Europe/Berlni" # ERROR: unknown time zone: "Europe/Berlni" is not in the time zone database
-    mode     = "aply"          # ERROR: invalid value for mode: "aply" is not valid; did you mean "apply"?
   }
   schedule { # ERROR: duplicate schedule block: the first is at
     cron = "0 3 * * *"

@@ -5,10 +5,10 @@ policy "orders" {
     and $${nothing} else.
   TEXT
 
+  mode = "apply"
   schedule {
     cron            = "30 1 * * 6"
     timezone        = "Europe/Berlin"
-    mode            = "apply"
     catch_up_within = "1d12h"
     retries         = 3
     jitter          = "5m"

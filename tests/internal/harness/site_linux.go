@@ -385,10 +385,10 @@ func (p *Process) IsRunning() bool {
 }
 
 const ScheduledPolicy = `policy "scheduled" {
+  mode = "apply"
   schedule {
     cron     = "0 2 29 2 *"
     timezone = "UTC"
-    mode     = "apply"
   }
   task "journal" "receivers" {
     targets  = ["ibmi/*"]

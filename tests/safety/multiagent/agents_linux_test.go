@@ -34,10 +34,10 @@ store "vault" {
 }
 
 policy "minutely" {
+  mode = "apply"
   schedule {
     cron     = "* * * * *"
     timezone = "UTC"
-    mode     = "apply"
   }
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]

@@ -30,13 +30,12 @@ type layer struct{ mode, store, window, strategy, unsaved, margin, maxDeletes st
 
 // blockDesign is a policy, with the blocks of some targets.
 type blockDesign struct {
-	extends        string
-	policy, task   layer  // task is that of the log on both platforms
-	pruneMode      string // of the store task
-	modeInSchedule bool   // the policy and its tasks set their modes there
-	hasBlackout    bool
-	hasAgent       bool
-	blocks         map[string]targetBlock
+	extends      string
+	policy, task layer  // task is that of the log on both platforms
+	pruneMode    string // of the store task
+	hasBlackout  bool
+	hasAgent     bool
+	blocks       map[string]targetBlock
 }
 
 type targetBlock struct{ block, task layer }
@@ -53,7 +52,7 @@ func drawBlockDesign(n int, r *rand.Rand) blockDesign {
 	d := blockDesign{
 		extends: bundledPolicies[n%len(bundledPolicies)], hasAgent: n%2 == 0,
 		policy: layer{mode: oneOf(r, "apply", "apply", "plan"), store: "vault", window: window()}, task: task(),
-		pruneMode: mode(), modeInSchedule: r.IntN(2) == 0, hasBlackout: r.IntN(2) == 0, blocks: map[string]targetBlock{},
+		pruneMode: mode(), hasBlackout: r.IntN(2) == 0, blocks: map[string]targetBlock{},
 	}
 	for _, name := range oneOf(r, []string{"QM1"}, []string{"QM1", "ORDERS"}, []string{"ORDERS", "QM2"}) {
 		b := targetBlock{block: layer{mode: oneOf(r, "", "plan", "apply", "apply"), store: oneOf(r, "", "second"), window: window()}}
@@ -89,7 +88,7 @@ func (d blockDesign) resolved(b targetBlock) blockDesign {
 	return d
 }
 
-func (l layer) text(modeInSchedule bool, schedule string) string {
+func (l layer) text(schedule string) string {
 	var text string
 	add := func(format, value string) {
 		if value != "" {
@@ -102,11 +101,7 @@ func (l layer) text(modeInSchedule bool, schedule string) string {
 	add("unsaved = %q", l.unsaved)
 	add("margin = %s", l.margin)
 	add("limits { max_deletes = %s }", l.maxDeletes)
-	if modeInSchedule && l.mode != "" {
-		schedule += fmt.Sprintf("mode = %q\n", l.mode)
-	} else {
-		add("mode = %q", l.mode)
-	}
+	add("mode = %q", l.mode)
 	add("schedule {\n%s}", schedule)
 	return text
 }
@@ -117,11 +112,11 @@ func (d blockDesign) text(name, more string, tasks map[string]layer) string {
 	if d.hasBlackout { // it postpones the applies of the second night, but not the dry runs
 		schedule = "blackout {\nfrom = \"2026-01-07 01:00\"\nto = \"2026-01-07 09:00\"\n}\n"
 	}
-	text := fmt.Sprintf("policy %q {\nextends = %q\n%s", name, d.extends, d.policy.text(d.modeInSchedule, schedule))
+	text := fmt.Sprintf("policy %q {\nextends = %q\n%s", name, d.extends, d.policy.text(schedule))
 	for _, task := range []string{extentsTask, receiversTask} {
-		text += fmt.Sprintf("task %s {\n%s}\n", task, cmp.Or(tasks[task], d.task).text(d.modeInSchedule, ""))
+		text += fmt.Sprintf("task %s {\n%s}\n", task, cmp.Or(tasks[task], d.task).text(""))
 	}
-	text += fmt.Sprintf("store_task \"prune\" {\n%s}\n", layer{mode: d.pruneMode}.text(d.modeInSchedule, ""))
+	text += fmt.Sprintf("store_task \"prune\" {\n%s}\n", layer{mode: d.pruneMode}.text(""))
 	return text + more + "}\n"
 }
 
@@ -129,9 +124,9 @@ func (d blockDesign) withBlocks() string {
 	var blocks string
 	for _, name := range slices.Sorted(maps.Keys(d.blocks)) {
 		b := d.blocks[name]
-		blocks += fmt.Sprintf("target %q {\n%s", name, b.block.text(false, ""))
+		blocks += fmt.Sprintf("target %q {\n%s", name, b.block.text(""))
 		if b.task != (layer{}) {
-			blocks += fmt.Sprintf("task %s {\n%s}\n", blockTargets[name], b.task.text(false, ""))
+			blocks += fmt.Sprintf("task %s {\n%s}\n", blockTargets[name], b.task.text(""))
 		}
 		blocks += "}\n"
 	}

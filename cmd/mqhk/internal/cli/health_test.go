@@ -36,9 +36,9 @@ queue_manager "QM1" {
   connection "local" {}
 }
 policy "nightly" {
+  mode = "apply"
   schedule {
     cron = "0 2 * * *"
-    mode = "apply"
   }
   task "archive" "logs" {
     targets  = ["multiplatforms/*"]
