@@ -156,7 +156,7 @@ func (t Task) describe() (sentences []string) {
 		say("After a failure: a restart %s; media recovery %s.",
 			readiness[guarantee.Restart.Readiness == recovery.Immediate], readiness[guarantee.Media.Readiness == recovery.Immediate])
 	}
-	if window := t.RetentionRule().Window(); window > 0 && t.UsesStrategy() {
+	if window := t.RecoveryWindow; window > 0 && t.UsesStrategy() {
 		say("It keeps the log of any backup that was started in the last %s.", humanize.Duration(window))
 	}
 	return sentences

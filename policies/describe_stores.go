@@ -333,7 +333,7 @@ func (d *storeDescriber) advisePruning(store Store, group []logTask) {
 	general := group[0].general()
 	text := "With the edit below, a prune deletes the copies that no recovery, recovery window, note or hold needs, after the grace_period of the store. " +
 		"It does so for all targets of the policy."
-	lacksWindow := func(t logTask) bool { return t.policy.Name == general.Name && t.RetentionRule().Window() == 0 }
+	lacksWindow := func(t logTask) bool { return t.policy.Name == general.Name && t.RecoveryWindow == 0 }
 	if slices.ContainsFunc(d.logTasks(mapSlice(d.config.Targets, func(t Target) mq.Target { return t.Target })), lacksWindow) {
 		text += " On a target without a recovery window, that includes the log of each backup that has no note."
 	}

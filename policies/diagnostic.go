@@ -128,7 +128,7 @@ func (diags Diagnostics) Write(w io.Writer, colour bool) error {
 //
 //	error: missing unit
 //	  orders.hcl:12:15
-//	   12 |     min_age = 30
+//	   12 |     timeout = 30
 //	      |               ^^
 //	  a duration must be a string with a unit
 func (d Diagnostic) render(colour bool) string {

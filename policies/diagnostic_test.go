@@ -10,7 +10,7 @@ import (
 // several errors, and contains tabs, a non-ASCII letter and a terminal escape sequence.
 func TestDiagnosticsWrite(t *testing.T) {
 	t.Setenv("MQHK_TEST_PASSWORD", testSecret)
-	text := "policy \"a\" {\n\ttask \"journal\" \"caf\u00e9\" {\n\t\ttargets = [\"ibmi/*\"]\n\t\tstrategy = \"conservative\"\n\t\tmin_age = 30\n\t\tstore = \"\u001b[31m\n\t}\n}\n"
+	text := "policy \"a\" {\n\ttask \"journal\" \"caf\u00e9\" {\n\t\ttargets = [\"ibmi/*\"]\n\t\tstrategy = \"conservative\"\n\t\trecovery_window = 30\n\t\tstore = \"\u001b[31m\n\t}\n}\n"
 	s, _ := newSource("a.hcl", []byte(text))
 	var diags Diagnostics
 	r := &reader{checks: testChecks(), diags: &diags, config: &Configuration{}}

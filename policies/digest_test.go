@@ -26,12 +26,12 @@ func TestDiff(t *testing.T) {
 // drawArguments generates a task's arguments in policy syntax.
 func drawArguments(t *rapid.T) map[string]string {
 	all := map[string]string{
-		"targets":     rapid.SampledFrom([]string{`["ibmi/*"]`, `["ibmi/A", "zos/*"]`}).Draw(t, "targets"),
-		"strategy":    rapid.SampledFrom([]string{`"conservative"`, `"fast-startup"`, `"aggressive"`}).Draw(t, "strategy"),
-		"margin":      fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "margin")),
-		"keep_newest": fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "keep_newest")),
-		"min_age":     rapid.SampledFrom([]string{`"0s"`, `"1d"`, `"1h"`}).Draw(t, "min_age"),
-		"unsaved":     rapid.SampledFrom([]string{`"defer"`, `"delete"`}).Draw(t, "unsaved"),
+		"targets":         rapid.SampledFrom([]string{`["ibmi/*"]`, `["ibmi/A", "zos/*"]`}).Draw(t, "targets"),
+		"strategy":        rapid.SampledFrom([]string{`"conservative"`, `"fast-startup"`, `"aggressive"`}).Draw(t, "strategy"),
+		"margin":          fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "margin")),
+		"keep_newest":     fmt.Sprint(rapid.IntRange(0, 9).Draw(t, "keep_newest")),
+		"recovery_window": rapid.SampledFrom([]string{`"0s"`, `"1d"`, `"1h"`}).Draw(t, "recovery_window"),
+		"unsaved":         rapid.SampledFrom([]string{`"defer"`, `"delete"`}).Draw(t, "unsaved"),
 	}
 	return all
 }
@@ -42,7 +42,7 @@ func drawSource(t *rapid.T, arguments map[string]string) string {
 	names := rapid.Permutation(slices.Sorted(maps.Keys(arguments))).Draw(t, "order")
 	space := func() string { return rapid.SampledFrom([]string{"", " ", "\t", "   "}).Draw(t, "space") }
 	newline := rapid.SampledFrom([]string{"\n", "\r\n", "\n\n", " # a comment\n", " // another\r\n"})
-	defaults := map[string]string{"margin": "0", "keep_newest": "0", "min_age": `"0s"`, "unsaved": `"defer"`}
+	defaults := map[string]string{"margin": "0", "keep_newest": "0", "recovery_window": `"0s"`, "unsaved": `"defer"`}
 	var b strings.Builder
 	b.WriteString("policy \"p\"" + space() + "{" + newline.Draw(t, "newline") + "task \"journal\" \"t\"" + " {\n")
 	for _, name := range names {

@@ -197,9 +197,6 @@ var language = []BlockType{{
 			Doc: "mqhk keeps the log to roll forward any backup that was started within this time. " +
 				"If the task archives segments, because of its strategy or `unsaved`, that log moves to the store. " +
 				"Otherwise it stays on the system (default that of the policy)."},
-		{Name: "min_age", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
-			Doc: "The older name of `recovery_window`. There is one difference: the task never moves the log that `min_age` keeps to a store. " +
-				"If you set both arguments, both apply."},
 		{Name: "trust_error_log", Kind: schema.Bool,
 			Doc: "Multiplatforms: if DISPLAY QMSTATUS does not give the recovery points, take them from messages AMQ7467 and AMQ7468 " +
 				"in the error log. An outdated or incomplete error log still blocks deletion."},

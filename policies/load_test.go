@@ -34,7 +34,7 @@ func TestLoadPolicy(t *testing.T) {
 	if task.Plugin != "journal" || task.Name != "receivers" || task.Store != "vault" || filepath.ToSlash(task.At.String()) != "testdata/valid/orders.hcl:18:18" {
 		t.Errorf("task %q %q, store %q, at %s", task.Plugin, task.Name, task.Store, task.At)
 	}
-	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, MinAge: 7 * 24 * time.Hour, HasStore: true,
+	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, RecoveryWindow: 7 * 24 * time.Hour, HasStore: true,
 		Unsaved: recovery.DeleteUnsaved, MaxDeletes: 100, MaxPercent: 50}
 	if diff := cmp.Diff(rule, task.RetentionRule()); diff != "" {
 		t.Errorf("retention rule (-want +got):\n%s", diff)

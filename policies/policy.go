@@ -57,7 +57,6 @@ type Task struct {
 	Store      string            `hcl:"store"`       // store name; empty for none
 	Margin     int               `hcl:"margin"`      // segments to keep before the oldest one that a recovery needs
 	KeepNewest int               `hcl:"keep_newest"` // newest segments that are always kept
-	MinAge     time.Duration     `hcl:"min_age"`     // a recovery window whose log always stays on the system
 	Unsaved    recovery.Unsaved  `hcl:"unsaved"`     // what to do with an unneeded segment that has no saved copy
 	// RecoveryWindow is its own or else the policy's; see [recovery.RetentionRule].
 	RecoveryWindow time.Duration `hcl:"recovery_window"`
@@ -101,7 +100,6 @@ func (t Task) RetentionRule() recovery.RetentionRule {
 		Strategy:   t.Strategy,
 		Margin:     t.Margin,
 		KeepNewest: t.KeepNewest,
-		MinAge:     t.MinAge,
 		Unsaved:    t.Unsaved,
 		MaxDeletes: t.Limits.MaxDeletes,
 		MaxPercent: t.Limits.MaxPercent,
@@ -112,7 +110,7 @@ func (t Task) RetentionRule() recovery.RetentionRule {
 
 		DeletesUnlisted: t.Allow.Has(Capability{Kind: AllowDeleteUnlistedArchiveLogs}),
 	}
-	rule.HasStore = rule.Window() > 0 && t.Store != "" && !t.hasExternalStore && t.Allow.Has(Capability{Kind: AllowArchive})
+	rule.HasStore = rule.RecoveryWindow > 0 && t.Store != "" && !t.hasExternalStore && t.Allow.Has(Capability{Kind: AllowArchive})
 	return rule
 }
 

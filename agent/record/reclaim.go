@@ -36,7 +36,7 @@ type ReclaimStep struct {
 	//   - media-recovery: the log for media recovery moves to a store too
 	//   - keep-newest, margin: the retention setting of that name
 	//   - delete-unsaved: unneeded segments are deleted without a copy
-	//   - recovery-window: recovery_window and min_age are shortened
+	//   - recovery-window: recovery_window is shortened
 	Cost        string `json:"cost"`
 	Explanation string `json:"explanation"`        // what the step does, in sentences
 	GivesUp     string `json:"gives_up,omitempty"` // what is lost by it, in sentences
@@ -80,7 +80,7 @@ type TaskChange struct {
 // RetainedGroup describes segments that no step frees and that are all kept for the same
 // reason.
 type RetainedGroup struct {
-	Reason      string `json:"reason"`      // stable code, such as "min-age"; see Segment.Reason
+	Reason      string `json:"reason"`      // stable code, such as "recovery-window"; see Segment.Reason
 	Explanation string `json:"explanation"` // Reason as a sentence
 	First       string `json:"first"`       // oldest segment
 	Last        string `json:"last"`        // newest segment; other segments may lie between the two

@@ -332,7 +332,7 @@ type Segment struct {
 	Library      string `json:"library,omitempty"` // library of a receiver on IBM i
 	QueueManager string `json:"queue_manager"`     // owner of the log
 	Verdict      string `json:"verdict"`           // one of the verdicts above
-	Reason       string `json:"reason"`            // stable code for the reason of the verdict, such as "min-age"
+	Reason       string `json:"reason"`            // stable code for the reason of the verdict, such as "recovery-window"
 	Explanation  string `json:"explanation"`       // Reason as a sentence
 	Bytes        int64  `json:"bytes"`             // size; 0 if unknown or not on the system
 	State        string `json:"state"`             // one of the states above

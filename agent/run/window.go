@@ -29,7 +29,7 @@ func (w WindowTask) Length() time.Duration {
 	if !w.Task.UsesStrategy() {
 		return 0
 	}
-	return w.Task.RetentionRule().Window()
+	return w.Task.RecoveryWindow
 }
 
 // Is reports whether both are the same task. A file may repeat the name of a configured policy.
@@ -55,7 +55,7 @@ func (j job) window() time.Duration { return WindowTask{j.policy, j.task}.Length
 func (j job) keptWindow() time.Duration {
 	longest := LongestWindow(j.windows).Length()
 	for _, c := range j.constraints {
-		longest = max(longest, c.Rule.Window())
+		longest = max(longest, c.Rule.RecoveryWindow)
 	}
 	return longest
 }
@@ -91,7 +91,7 @@ func lossesOfKeptWindow(j job, plan sdk.Plan, snap snapshot.Snapshot) []finding.
 }
 
 // obey binds the job by the recovery windows of tasks in mode plan, but not by their other
-// settings. A copy in a store is enough for such a window, even if it is set as min_age.
+// settings. A copy in a store is enough for such a window.
 func (j *job) obey(windows []WindowTask) {
 	j.windows = slices.DeleteFunc(windows, WindowTask{j.policy, j.task}.Is)
 	longest := LongestWindow(j.windows)

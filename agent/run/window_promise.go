@@ -24,7 +24,7 @@ func (r *runner) siteWindow(target mq.Target) time.Duration {
 		window = LongestWindow(r.Windows(target)).Length()
 	}
 	for _, c := range r.Constraints(target) {
-		window = max(window, c.Rule.Window())
+		window = max(window, c.Rule.RecoveryWindow)
 	}
 	return window
 }

@@ -32,7 +32,6 @@ func (s *Session) RetentionSettings(target mq.Target) []string {
 			add(true, "unsaved", c.Rule.Unsaved)
 			add(true, "margin", c.Rule.Margin)
 			add(true, "keep_newest", c.Rule.KeepNewest)
-			add(c.Rule.MinAge > 0, "min_age", humanize.Duration(c.Rule.MinAge))
 			add(c.Rule.TrustErrorLog, "trust_error_log", true)
 			add(c.Rule.DeletesUnlisted, "allow", policies.AllowDeleteUnlistedArchiveLogs)
 			add(c.Generations > 0, "page_set_generations", c.Generations)

@@ -185,7 +185,7 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 	var window time.Duration
 	for _, rule := range rules {
 		if why, _, _ := inv.windowObstacle(rule); why == "" {
-			window = max(window, rule.Window())
+			window = max(window, rule.RecoveryWindow)
 		}
 	}
 	firstIn := func(window time.Duration) int {

@@ -105,13 +105,13 @@ func TestDecide(t *testing.T) {
 		{name: "KeepNewest does not count absent or empty segments", chain: "ssasce", restart: 4, media: 4,
 			rule: RetentionRule{Strategy: Conservative, KeepNewest: 3}, want: "dkkkkk"},
 		{name: "KeepNewest exceeds the number of segments", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Aggressive, KeepNewest: 7}, want: "kkk"},
-		{name: "MinAge keeps segments of unknown age", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour}, want: "hhk"},
-		{name: "MinAge keeps a segment that is just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, MinAge: time.Hour},
+		{name: "RecoveryWindow keeps segments of unknown age", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, RecoveryWindow: time.Hour}, want: "kkk"},
+		{name: "RecoveryWindow keeps a segment that is just too young", chain: "ssc", restart: 2, media: 2, rule: RetentionRule{Strategy: Conservative, RecoveryWindow: time.Hour},
 			change: func(inv *Inventory) {
 				inv.Observed = observed
 				addBackupPoint(inv, time.Hour, 1)
 				addBackupPoint(inv, time.Hour-1, 2)
-			}, want: "dhk"},
+			}, want: "dkk"},
 		{name: "MaxDeletes is exceeded", chain: "sssssc", restart: 5, media: 5, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddhhk", findings: "limit-reached"},
 		{name: "MaxDeletes is reached exactly", chain: "sssc", restart: 3, media: 3, rule: RetentionRule{Strategy: Conservative, MaxDeletes: 3}, want: "dddk"},
 		{name: "MaxPercent is exceeded", chain: "ssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 79}, want: "hhhhk", findings: "percent-limit-exceeded"},

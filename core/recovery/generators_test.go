@@ -100,7 +100,6 @@ func drawRule(t *rapid.T) RetentionRule {
 		Strategy:   Conservative + Strategy(upTo(t, 2, "strategy")),
 		Margin:     zeroOrUpTo(3, "margin"),
 		KeepNewest: zeroOrUpTo(6, "keep newest"),
-		MinAge:     time.Duration(zeroOrUpTo(4, "min age")) * time.Hour,
 		Unsaved:    Unsaved(upTo(t, 2, "unsaved")),
 		MaxDeletes: zeroOrUpTo(6, "max deletes"),
 		MaxPercent: zeroOrUpTo(100, "max percent"),

@@ -247,13 +247,12 @@ const (
 
 // RetentionRule holds the settings of a task that determine which segments are kept.
 type RetentionRule struct {
-	Strategy   Strategy      `json:"strategy"`
-	Margin     int           `json:"margin"`      // extra segments kept before the oldest needed one
-	KeepNewest int           `json:"keep_newest"` // newest segments that are always kept, including the current one
-	MinAge     time.Duration `json:"min_age"`     // a recovery window whose log always stays on the system
-	Unsaved    Unsaved       `json:"unsaved"`     // handling of unneeded segments that were never saved
-	MaxDeletes int           `json:"max_deletes"` // maximum deletions per run; 0 means no limit
-	MaxPercent int           `json:"max_percent"` // delete nothing if a higher percentage of the segments on the system is eligible; 0 means no limit
+	Strategy   Strategy `json:"strategy"`
+	Margin     int      `json:"margin"`      // extra segments kept before the oldest needed one
+	KeepNewest int      `json:"keep_newest"` // newest segments that are always kept, including the current one
+	Unsaved    Unsaved  `json:"unsaved"`     // handling of unneeded segments that were never saved
+	MaxDeletes int      `json:"max_deletes"` // maximum deletions per run; 0 means no limit
+	MaxPercent int      `json:"max_percent"` // delete nothing if a higher percentage of the segments on the system is eligible; 0 means no limit
 	// TrustErrorLog accepts recovery points that are known only from the error log.
 	TrustErrorLog bool `json:"trust_error_log"`
 	// RecoveryWindow keeps the log of any backup that was started within this time, on the
@@ -267,9 +266,6 @@ type RetentionRule struct {
 	// DeletesUnlisted is set if the task may delete segments in the state [Unlisted].
 	DeletesUnlisted bool `json:"deletes_unlisted,omitzero"`
 }
-
-// Window returns the length of the rule's recovery window, or 0 if it has none.
-func (r RetentionRule) Window() time.Duration { return max(r.RecoveryWindow, r.MinAge) }
 
 // Strategy says which recoveries must work without first restoring segments from a store.
 // A strategy with a higher value is weaker: it keeps less on the system.

@@ -113,7 +113,7 @@ const reasonNotArchived = "not-archived"
 // notificationDelayCheck returns a function that reports whether segment i must not be
 // reported as archived yet, with a verdict that says why. The queue manager may remove a
 // segment as soon as it is reported, so a notification is equivalent to a delete. Holds,
-// replays and the rule's Margin, KeepNewest and MinAge therefore delay it. A data backup
+// replays and the rule's Margin and KeepNewest therefore delay it. A data backup
 // and RecoveryWindow do not, because a copy in a store is enough for them.
 func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	marginStart := len(d.Segments)
@@ -133,8 +133,6 @@ func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 			return Verdict{Keep, "margin", fmt.Sprintf("within the margin of %d kept beyond the needed range, or newer", d.rule.Margin)}, true
 		case i >= newestStart:
 			return Verdict{Keep, "keep-newest", fmt.Sprintf("one of the %d newest", d.rule.KeepNewest)}, true
-		case d.minAge.includes(&d.Segments[i]):
-			return Verdict{Keep, d.minAge.verdict.Reason, d.minAge.verdict.Explanation}, true
 		}
 		return Verdict{}, false
 	}

@@ -185,7 +185,7 @@ func TestNotifyDelayed(t *testing.T) {
 		{"a margin under fast-startup", RetentionRule{Strategy: FastStartup, Margin: 1}, nil, "rrrxxk", "margin of 1 kept beyond", ""},
 		{"a margin, with the segments already copied", conservativeWith(func(p *RetentionRule) { p.Margin = 1 }), withCopies(1, 2, 3, 4), "rkkkkk", "margin of 1 kept beyond", ""},
 		{"keep_newest", conservativeWith(func(p *RetentionRule) { p.KeepNewest = 3 }), nil, "rrrxxk", "one of the 3 newest", ""},
-		{"min_age", RetentionRule{Strategy: Conservative, MinAge: time.Hour, HasStore: true}, withAges, "rxxxxk", "the last 1h", ""},
+		{"a recovery window needs only a copy", RetentionRule{Strategy: Conservative, RecoveryWindow: time.Hour, HasStore: true}, withAges, "rrrrrk", "", ""},
 		{"max_deletes", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), nil, "rrxxxk", "not among the oldest 2", "limit-reached"},
 		{"max_deletes does not count held segments", conservativeWith(func(p *RetentionRule) { p.MaxDeletes = 2 }), withRange(Hold, 2), "rrxxxk", "held", ""},
 		{"the first of two holds is named", conservative, withRanges(RequiredRange{Kind: Hold, Source: "hold 7"}, rangeAt(Hold, 0)), "xxxxxk", "held: hold 7", ""},

@@ -126,13 +126,12 @@ func (o oracle) isValid() bool {
 func (o oracle) verdict(i int) VerdictKind {
 	s := o.Segments[i]
 	newer, newerUnkept := o.countNewer(i)
-	oldEnough := !o.isInWindow(i, o.MinAge)
 	inWindow := o.isInWindow(i, o.RecoveryWindow)
 	archives := o.HasStore && (o.Strategy != Conservative || o.Unsaved == SaveUnsaved)
 	switch {
 	case !o.isPresent(i) || o.isKept(i) || newerUnkept < o.Margin || newer < o.KeepNewest:
 		return Keep
-	case s.State == StateUnknown || s.Pin != "" || !oldEnough: // Pin: the platform still needs it
+	case s.State == StateUnknown || s.Pin != "": // Pin: the platform still needs it
 		return Keep
 	case o.hasCopy(i):
 		return Delete
@@ -189,13 +188,11 @@ func (o oracle) shouldNotify(i int) bool {
 }
 
 // mayBeRemoved reports whether the queue manager may be allowed to remove segment i: no
-// hold or backup queue manager (Replay) needs it, and Margin, KeepNewest and MinAge
-// permit it.
+// hold or backup queue manager (Replay) needs it, and Margin and KeepNewest permit it.
 func (o oracle) mayBeRemoved(i int) bool {
 	newer, newerUnkept := o.countNewer(i)
 	return !o.isCovered(i, func(k RangeKind) bool { return k == Hold || k == Replay }) &&
-		(o.Margin == 0 || !o.isKept(i) && newerUnkept >= o.Margin) && newer >= o.KeepNewest &&
-		!o.isInWindow(i, o.MinAge)
+		(o.Margin == 0 || !o.isKept(i) && newerUnkept >= o.Margin) && newer >= o.KeepNewest
 }
 
 // needsProtectiveCopy reports whether segment i must be copied to a store because the

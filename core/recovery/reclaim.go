@@ -21,7 +21,7 @@ const (
 	CostKeepNewest                // KeepNewest is lifted
 	CostMargin                    // Margin is lifted
 	CostDeleteUnsaved             // unneeded segments are deleted without a copy
-	CostWindow                    // RecoveryWindow and MinAge are shortened
+	CostWindow                    // RecoveryWindow is shortened
 )
 
 var costNames = [...]string{"nothing", "images", "limits", "store", "media-recovery", "keep-newest", "margin", "delete-unsaved", "recovery-window"}
@@ -143,7 +143,6 @@ func (r RetentionRule) TightenedTo(other RetentionRule) RetentionRule {
 	r.Unsaved = min(r.Unsaved, other.Unsaved)
 	r.Margin = max(r.Margin, other.Margin)
 	r.KeepNewest = max(r.KeepNewest, other.KeepNewest)
-	r.MinAge = max(r.MinAge, other.MinAge)
 	r.RecoveryWindow = max(r.RecoveryWindow, other.RecoveryWindow)
 	r.MaxDeletes = lowerLimit(r.MaxDeletes, other.MaxDeletes)
 	r.MaxPercent = lowerLimit(r.MaxPercent, other.MaxPercent)
@@ -159,7 +158,7 @@ func lowerLimit(a, b int) int {
 }
 
 // keepsWindowOnSystem reports whether the rule has a window whose log does not move to a store.
-func (r RetentionRule) keepsWindowOnSystem() bool { return r.Window() > 0 && !r.ArchivesWindow() }
+func (r RetentionRule) keepsWindowOnSystem() bool { return r.RecoveryWindow > 0 && !r.ArchivesWindow() }
 
 // RelaxedTo returns r with each setting that a [Step] with the rule relaxed has changed.
 func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
@@ -170,7 +169,6 @@ func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
 	r.Unsaved = max(r.Unsaved, relaxed.Unsaved)
 	r.Margin = min(r.Margin, relaxed.Margin)
 	r.KeepNewest = min(r.KeepNewest, relaxed.KeepNewest)
-	r.MinAge = min(r.MinAge, relaxed.MinAge)
 	r.RecoveryWindow = min(r.RecoveryWindow, relaxed.RecoveryWindow)
 	if relaxed.MaxDeletes == 0 {
 		r.MaxDeletes = 0
@@ -183,9 +181,7 @@ func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
 
 // withStore returns the rule that protects the same backups as r, but keeps their log in a store.
 func (r RetentionRule) withStore() RetentionRule {
-	r.RecoveryWindow = r.Window()
-	r.MinAge = 0
-	r.HasStore = r.Window() > 0
+	r.HasStore = r.RecoveryWindow > 0
 	if r.Unsaved == DeferUnsaved || r.keepsWindowOnSystem() {
 		r.Unsaved = SaveUnsaved
 	}
@@ -195,7 +191,6 @@ func (r RetentionRule) withStore() RetentionRule {
 // withWindow returns r with a window that is no longer than the given one.
 func (r RetentionRule) withWindow(window time.Duration) RetentionRule {
 	r.RecoveryWindow = min(r.RecoveryWindow, window)
-	r.MinAge = min(r.MinAge, window)
 	r.HasStore = r.HasStore && window > 0
 	return r
 }
@@ -267,7 +262,7 @@ func (p reclaimPlanner) deleteUnsaved(path reclaimPath) reclaimPath {
 // those that free the most.
 func (p reclaimPlanner) shortenWindow(path reclaimPath) reclaimPath {
 	best := path
-	for _, window := range shorterWindows(p.inventories, path.rule.Window()) {
+	for _, window := range shorterWindows(p.inventories, path.rule.RecoveryWindow) {
 		if best.total() >= p.goal {
 			break
 		}
@@ -472,7 +467,7 @@ func undoNeedlessRelaxations(inventories []Inventory, relaxed, original Retentio
 	for _, restore := range []func(*RetentionRule){
 		func(p *RetentionRule) {
 			// The log of the window must go on moving to the store when the strategy has been set back.
-			if p.Unsaved != SaveUnsaved || p.Window() == 0 || inventories[0].Remover != ByHousekeeper {
+			if p.Unsaved != SaveUnsaved || p.RecoveryWindow == 0 || inventories[0].Remover != ByHousekeeper {
 				p.Unsaved = original.Unsaved
 			}
 		},

@@ -83,7 +83,7 @@ func TestPlanReclaim(t *testing.T) {
 		{name: "the window is shortened last", chain: "sssssssssc", restart: 8, media: 8, goal: 800, change: func(inv *Inventory) {
 			forbidAggressive(inv)
 			addBackupPoint(inv, 2*time.Hour, 3)
-		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, MinAge: time.Hour, MaxDeletes: 1},
+		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, RecoveryWindow: time.Hour, MaxDeletes: 1},
 			steps: "nothing:0/0 limits:12/0 store:345/3 keep-newest:6/1 margin:7/1 recovery-window:34567/0 !", retained: "needed-restart:8-8* current:9-9*"},
 		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,
 			change: forbidAggressive, steps: "limits:0123/0 !", retained: "needed-restart:4-4* current:5-5*"},
@@ -307,8 +307,8 @@ func checkReclaimPlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64,
 		if n > 0 && step.Cost <= plan.Steps[n-1].Cost {
 			t.Fatalf("step %s follows step %s, want increasing cost", step.Cost, plan.Steps[n-1].Cost)
 		}
-		if step.Cost != CostWindow && step.Rule.Window() != rule.Window() {
-			t.Fatalf("step %s changes the window from %s to %s", step.Cost, rule.Window(), step.Rule.Window())
+		if step.Cost != CostWindow && step.Rule.RecoveryWindow != rule.RecoveryWindow {
+			t.Fatalf("step %s changes the window from %s to %s", step.Cost, rule.RecoveryWindow, step.Rule.RecoveryWindow)
 		}
 		if step.Cost < CostDeleteUnsaved && step.Rule.Unsaved == DeleteUnsaved && rule.Unsaved != DeleteUnsaved {
 			t.Fatalf("step %s deletes segments without a copy", step.Cost)

@@ -226,7 +226,7 @@ func (d *decider) keepNeeded() {
 
 // absentVerdict returns the verdict of segment i, which is not on the system.
 func (d *decider) absentVerdict(i int) Verdict {
-	if s := &d.Segments[i]; i < d.firstNeeded && (d.recoveryWindow.includes(s) || d.minAge.includes(s)) {
+	if s := &d.Segments[i]; i < d.firstNeeded && d.recoveryWindow.includes(s) {
 		if c, ok := d.copies[s.ID]; ok {
 			return Verdict{Archived, ReasonWindow, "in store " + c.Store + "; restore it before you roll a backup forward"}
 		}

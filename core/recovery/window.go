@@ -22,7 +22,7 @@ type Window struct {
 // WindowOf returns the state of a rule's recovery window: for a group, that of its worst member.
 func WindowOf(inventories []Inventory, rule RetentionRule) Window {
 	var worst Window
-	if rule.Window() <= 0 {
+	if rule.RecoveryWindow <= 0 {
 		return worst
 	}
 	for _, inv := range inventories {
@@ -38,7 +38,7 @@ func WindowOf(inventories []Inventory, rule RetentionRule) Window {
 }
 
 func (d *decider) window() Window {
-	w := Window{Length: d.rule.Window()}
+	w := Window{Length: d.rule.RecoveryWindow}
 	now := d.Backups.Now
 	begin := now.Add(-w.Length)
 	points := d.Backups.all()
@@ -183,7 +183,7 @@ func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string, edi
 // checkWindow reports a window that cannot hold, or has lost log. Neither blocks deletion: to
 // keep older log would not help, and would fill the disk for as long as the window lasts.
 func (d *decider) checkWindow() {
-	window := d.rule.Window()
+	window := d.rule.RecoveryWindow
 	if window <= 0 || d.MayHideSegments() && !d.IsCircular() {
 		return
 	}
@@ -193,9 +193,6 @@ func (d *decider) checkWindow() {
 	if why, remedy, edit := d.windowObstacle(d.rule); why != "" {
 		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered: %s", humanize.Duration(window), why).
 			About(finding.RecoveryWindow).WithRemedy("%s", remedy).WithEdit(edit)
-		if d.rule.RecoveryWindow == 0 { // min_age may be meant only as a delay
-			f.Severity = finding.Info
-		}
 		d.findings = append(d.findings, f)
 		return
 	}
@@ -264,7 +261,7 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 	}
 	f := finding.ForTarget(d.QueueManager, finding.SegmentMissing,
 		"%s is inside the recovery window of %s, but %s: backups up to at least %s cannot be rolled forward",
-		what, humanize.Duration(d.rule.Window()), why, point.At.UTC().Format(time.RFC3339)).
+		what, humanize.Duration(d.rule.RecoveryWindow), why, point.At.UTC().Format(time.RFC3339)).
 		WithMeasurement(usableFor.Truncate(time.Second).Seconds(), finding.Seconds).
 		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see %s.", page)
 	return d.asWindowLoss(f), true
@@ -284,7 +281,7 @@ func (inv Inventory) asWindowLoss(f finding.Finding) finding.Finding {
 // the result of lastGap.
 func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 	history := d.Backups
-	begin := history.Now.Add(-d.rule.Window())
+	begin := history.Now.Add(-d.rule.RecoveryWindow)
 	points := history.all()
 	for i, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
 		if !p.Promised {
@@ -316,10 +313,10 @@ func (d *decider) endedBeforeWindow(i int) bool {
 		return false
 	}
 	end := d.Backups.Switches[i+1]
-	return !end.IsZero() && d.Observed.Sub(end) > d.rule.Window()
+	return !end.IsZero() && d.Observed.Sub(end) > d.rule.RecoveryWindow
 }
 
-// windowRange is the log that RecoveryWindow or MinAge keeps.
+// windowRange is the log that RecoveryWindow keeps.
 type windowRange struct {
 	from    Position
 	verdict Verdict // of a segment that it keeps on the system
@@ -328,7 +325,8 @@ type windowRange struct {
 // ReasonWindow is the reason of the verdicts that follow from [RetentionRule.RecoveryWindow].
 const ReasonWindow = "recovery-window"
 
-func (d *decider) newWindowRange(kind VerdictKind, reason string, window time.Duration) windowRange {
+func (d *decider) newWindowRange() windowRange {
+	window := d.rule.RecoveryWindow
 	if d.Remover == ByManager {
 		window = 0
 	}
@@ -336,7 +334,7 @@ func (d *decider) newWindowRange(kind VerdictKind, reason string, window time.Du
 	if _, known := d.Backups.windowStart(window); !known {
 		text = "may be " + text + "; mqhk has no run from the start of that time"
 	}
-	return windowRange{d.Backups.keptFrom(window), Verdict{kind, reason, text}}
+	return windowRange{d.Backups.keptFrom(window), Verdict{Keep, ReasonWindow, text}}
 }
 
 func (r windowRange) includes(s *Segment) bool { return r.from != AfterLog && s.To >= r.from }

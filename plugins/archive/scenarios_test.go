@@ -132,13 +132,13 @@ func TestScenarioActions(t *testing.T) {
 	}
 }
 
-// min_age counts from when an extent stopped being needed, not from its modification
+// recovery_window counts from when an extent stopped being needed, not from its modification
 // time. The gap of six days in the history does not count.
-func TestMinAgeIgnoresFileTime(t *testing.T) {
+func TestRecoveryWindowIgnoresFileTime(t *testing.T) {
 	request := plantest.Bundled[0] // conservative
-	request.Retention.MinAge = 2 * day
+	request.Retention.RecoveryWindow = 2 * day
 	plan := planTranscript(t, openTestdata(t, "file_times_out_of_order.mqt"), request, nil)
-	if got, want := plantest.Verdicts(plan), "100 delete, 101-103 defer, 104-130 keep"; got != want {
+	if got, want := plantest.Verdicts(plan), "100 delete, 101-130 keep"; got != want {
 		t.Errorf("\n got %s\nwant %s", got, want)
 	}
 }

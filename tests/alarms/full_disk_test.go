@@ -138,7 +138,7 @@ const caseWindow = 3 * day
 
 func drawFullDiskCase(r *rand.Rand) fullDiskCase {
 	c := fullDiskCase{Platform: oneOf(r, mq.Multiplatforms, mq.IBMi), Nights: 2 + r.IntN(3)}
-	c.Window = oneOf(r, "", `recovery_window = "3d"`, `recovery_window = "3d"`, `min_age = "3d"`)
+	c.Window = oneOf(r, "", `recovery_window = "3d"`, `recovery_window = "3d"`, `recovery_window = "3d"`)
 	c.Store = oneOf(r, "", "", "declared", "named")
 	c.Settings = oneOf(r, "", "", "", `unsaved = "save"`, `unsaved = "defer"`, "margin = 2", "limits { max_deletes = 3 }", "config { record_images = false }")
 	if c.Settings == `unsaved = "save"` { // the policy would be invalid otherwise

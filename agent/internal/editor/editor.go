@@ -44,8 +44,7 @@ type Request struct {
 	// Only such a request can stop a task from saving segments.
 	OnlyRelax bool
 	// MovesWindow is set if the edits let the log of the recovery window move to a store. They then also
-	// apply to each other task whose window would keep that log on the system, and no window gets
-	// shorter: a task that loses its min_age gets that time as its recovery_window.
+	// apply to each other task whose window would keep that log on the system.
 	MovesWindow bool
 }
 
@@ -86,7 +85,7 @@ func (t policyTask) isInModeApply() bool { return t.policy.ModeOf(t.Task) == pol
 // isLive reports whether the task is in mode apply, and in the configuration.
 func (t policyTask) isLive() bool { return t.isInModeApply() && !t.policy.External }
 
-func (t policyTask) window() time.Duration { return t.RetentionRule().Window() }
+func (t policyTask) window() time.Duration { return t.RecoveryWindow }
 
 // Plan returns the instructions for a request. Any error but [ErrUnknownTask] says what the operator
 // must do before the edit is possible. The plan may then still list the changes.
@@ -107,9 +106,6 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	instances := e.instances(r)
 	for _, instance := range instances {
 		plan.Changes = append(plan.Changes, e.changesOn(instance, own, r)...)
-	}
-	if r.MovesWindow {
-		plan.Changes = e.withWindowsKept(plan.Changes)
 	}
 	if len(plan.Changes) == 0 {
 		return plan, nil
@@ -147,7 +143,7 @@ func (e Editor) Plan(r Request) (Plan, error) {
 func losesBackups(changes []Change) bool {
 	hasWindow := slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "recovery_window" })
 	return !hasWindow && slices.ContainsFunc(changes, func(c Change) bool {
-		return c.Setting == "mode" && c.Task.UsesStrategy() && c.Task.RetentionRule().Window() == 0 && c.Target.Platform != mq.ZOS
+		return c.Setting == "mode" && c.Task.UsesStrategy() && c.Task.RecoveryWindow == 0 && c.Target.Platform != mq.ZOS
 	})
 }
 
@@ -228,14 +224,13 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	}
 	own := tasks[i]
 	others := slices.DeleteFunc(slices.Delete(tasks, i, i+1), func(t policyTask) bool { return !t.UsesStrategy() || !own.UsesStrategy() })
-	edits := withMinAge(r.Edits)
 
 	var changes []Change
-	for _, edit := range edits {
+	for _, edit := range r.Edits {
 		keepsMore, isRetention := r.compareRetention(own.RetentionRule(), edit)
 		// If the window is already shorter than a temporary one, the operator may be halfway through older
 		// advice. New instructions would give that short window as the value to set back.
-		mayLengthen := edit.Setting == "recovery_window" && !r.OnlyRelax && edit.Until == ""
+		mayLengthen := isWindow(edit) && !r.OnlyRelax && edit.Until == ""
 		if keepsMore || !isRetention || mayLengthen || r.MovesWindow && holdsWindowBack(own, edit) {
 			changes = append(changes, e.change(instance, own, edit)...)
 		}
@@ -246,7 +241,7 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	goesLive := !own.policy.External && slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "mode" })
 	if windowsBind && goesLive {
 		windowsBind = false
-		changes = withInheritedWindow(changes, own, others, edits)
+		changes = withInheritedWindow(changes, own, others, r.Edits)
 	}
 
 	// A segment stays while any task keeps it. So an edit that lets more log go also changes each task
@@ -254,7 +249,7 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	if !r.OnlyRelax && !own.isInModeApply() && !windowsBind {
 		return changes
 	}
-	for _, edit := range edits {
+	for _, edit := range r.Edits {
 		if isWindow(edit) && !r.OnlyRelax && own.window() <= durationOf(edit) { // it lets no log go
 			continue
 		}
@@ -280,19 +275,6 @@ func holdsWindowBack(t policyTask, edit finding.Edit) bool {
 	return false
 }
 
-// withWindowsKept gives each task whose min_age changes a recovery_window that protects the same backups.
-func (e Editor) withWindowsKept(changes []Change) []Change {
-	for _, c := range changes {
-		setsWindow := func(other Change) bool {
-			return other.Setting == "recovery_window" && other.Target.Name == c.Target.Name && other.Policy.At == c.Policy.At && other.Task.Name == c.Task.Name
-		}
-		if c.Setting == "min_age" && c.Task.MinAge > c.Task.RecoveryWindow && !slices.ContainsFunc(changes, setsWindow) {
-			changes = append(changes, e.change(c.Target, policyTask{c.Policy, c.Task}, finding.Set("recovery_window", c.Task.MinAge))...)
-		}
-	}
-	return changes
-}
-
 // change returns the change that an edit makes to a task, or none if the task has that value.
 func (e Editor) change(instance mq.Target, t policyTask, edit finding.Edit) []Change {
 	if edit.Setting == "allow" {
@@ -306,9 +288,7 @@ func (e Editor) change(instance mq.Target, t policyTask, edit finding.Edit) []Ch
 	return []Change{{Edit: edit, Target: instance, Policy: t.policy, Task: t.Task, Earlier: earlier}}
 }
 
-func isWindow(edit finding.Edit) bool {
-	return edit.Setting == "recovery_window" || edit.Setting == "min_age"
-}
+func isWindow(edit finding.Edit) bool { return edit.Setting == "recovery_window" }
 
 // durationOf returns 0 for an invalid value, which the check of the block then rejects.
 func durationOf(edit finding.Edit) time.Duration {
@@ -366,16 +346,6 @@ func withAllowed(edit finding.Edit, task policies.Task) finding.Edit {
 	return edit
 }
 
-// withMinAge returns the edits, followed by one for min_age if they change only the other name of the window.
-func withMinAge(edits []finding.Edit) []finding.Edit {
-	window, hasWindow := find(edits, "recovery_window")
-	if _, hasMinAge := find(edits, "min_age"); hasMinAge || !hasWindow {
-		return edits
-	}
-	window.Setting = "min_age"
-	return append(slices.Clone(edits), window)
-}
-
 // withInheritedWindow gives own, which changes to mode apply, the longest recovery window of the
 // others. Their windows then no longer bind, and their backups must not be given up by accident.
 func withInheritedWindow(changes []Change, own policyTask, others []policyTask, edits []finding.Edit) []Change {
@@ -402,8 +372,6 @@ func (r Request) compareRetention(rule recovery.RetentionRule, edit finding.Edit
 	switch edit.Setting {
 	case "recovery_window":
 		return rule.RecoveryWindow > durationOf(edit), true
-	case "min_age":
-		return rule.MinAge > durationOf(edit), true
 	case "keep_newest":
 		return rule.KeepNewest > number, true
 	case "margin":

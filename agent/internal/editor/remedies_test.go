@@ -134,7 +134,6 @@ var (
 		"mode":                      {[]string{"extents", "receivers", "archives", "structures", "diagnostics"}, "apply"},
 		"store":                     {[]string{"extents", "receivers", "diagnostics", "configuration"}, "vault"},
 		"recovery_window":           {logTasks, 36 * time.Hour},
-		"min_age":                   {copyingTasks, time.Duration(0)},
 		"keep_newest":               {copyingTasks, 0},
 		"margin":                    {copyingTasks, 0},
 		"unsaved":                   {copyingTasks, "delete"},
@@ -235,7 +234,7 @@ var (
 // strictPolicy has, for every advised setting, another value than the advised one.
 func strictPolicy(name, mode, more string) string {
 	const limits = "limits {\nmax_deletes = 5\nmax_percent = 50\n}\n"
-	const retention = limits + "min_age = \"2d\"\nkeep_newest = 6\nmargin = 2\nunsaved = \"defer\"\n"
+	const retention = limits + "keep_newest = 6\nmargin = 2\nunsaved = \"defer\"\n"
 	return fmt.Sprintf(`policy %q {
 extends = "conservative"
 mode = %q

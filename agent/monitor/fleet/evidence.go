@@ -162,7 +162,7 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.InModeApply = task.mode == policies.Apply
 	t.ReportsRecovery = task.ReportsRecovery()
 	if t.ManagesLog {
-		t.Window = task.RetentionRule().Window()
+		t.Window = task.RecoveryWindow
 	}
 	if runs == nil || runs.last == nil {
 		return t

@@ -148,7 +148,7 @@ func TestDamagedCopyMustBeOfThisLog(t *testing.T) {
 	}
 }
 
-func TestMinAgeBeginsAgainOnNewTimeline(t *testing.T) {
+func TestRecoveryWindowBeginsAgainOnNewTimeline(t *testing.T) {
 	past := defaultLog().with(historyQuery, `AT,KIND,SEGMENT,LINEAGE
 ,lineage,,qmid=QM1_2024-01-01_12.00.00; timelines=2026-05-27T22:00:00Z@S0000100.LOG
 2026-05-27T21:00:00Z,unneeded,S0000100.LOG,

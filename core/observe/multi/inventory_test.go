@@ -248,15 +248,15 @@ func TestHoldsAndHistory(t *testing.T) {
 	// The minimum age counts from the time when an extent was first seen unneeded. The
 	// current time is 2026-05-28T00:00:00Z, and the files were last written on 27 May
 	// unless a test edits that.
-	withMinAge := conservative
-	withMinAge.MinAge = 24 * time.Hour
+	withRecoveryWindow := conservative
+	withRecoveryWindow.RecoveryWindow = 24 * time.Hour
 	facts := history("2026-05-26T22:00:00Z,backup-point,,S0000101.LOG,\n2026-05-27T23:00:00Z,backup-point,,S0000102.LOG,\n").
 		edit(t, activeDir, "S0000100.LOG 16785408 2026-05-27", "S0000100.LOG 16785408 2026-05-20").read(t)
-	if got := extentsWithVerdict(facts, withMinAge, recovery.Delete); got != "S0000100" {
+	if got := extentsWithVerdict(facts, withRecoveryWindow, recovery.Delete); got != "S0000100" {
 		t.Errorf("deleted %s, want only the extent that has reached the minimum age", got)
 	}
 	facts = history("2026-05-26T22:00:00Z,backup-point,,S0000101.LOG,\n").read(t)
-	if got := extentsWithVerdict(facts, withMinAge, recovery.Delete); got != "" {
+	if got := extentsWithVerdict(facts, withRecoveryWindow, recovery.Delete); got != "" {
 		t.Errorf("deleted %s, which was written after it was last seen unneeded", got)
 	}
 }

@@ -201,7 +201,6 @@ func (p Planner) imagesPlanned(step space.Step) finding.Finding {
 // withoutLimits returns p without the settings that only postpone a delete.
 func (p Planner) withoutLimits() Planner {
 	rule := &p.Request.Retention
-	rule.MinAge = 0
 	rule.RecoveryWindow = 0
 	rule.MaxDeletes = 0
 	rule.MaxPercent = 0
@@ -212,9 +211,8 @@ func (p Planner) withoutLimits() Planner {
 // delete together.
 func (p Planner) withLimitsOfTwoRuns() Planner {
 	rule := &p.Request.Retention
-	if rule.Window() <= 24*time.Hour {
+	if rule.RecoveryWindow <= 24*time.Hour {
 		rule.RecoveryWindow = 0
-		rule.MinAge = 0
 	}
 	rule.MaxDeletes *= 2
 	return p
@@ -345,7 +343,7 @@ func (p Planner) reliesOnCopies() bool {
 	if inventory.Remover != recovery.ByManagerOnceArchived {
 		return false
 	}
-	hasWindow := p.Request.Retention.Window() > 0 || inventory.Backups.Longest > 0
+	hasWindow := p.Request.Retention.RecoveryWindow > 0 || inventory.Backups.Longest > 0
 	isKept := slices.ContainsFunc(inventory.Required, func(r recovery.RequiredRange) bool { return isFixed(r) || r.Kind == recovery.DataBackup })
 	return (hasWindow || isKept) && slices.ContainsFunc(inventory.Segments, func(s recovery.Segment) bool { return s.State == recovery.Saved })
 }

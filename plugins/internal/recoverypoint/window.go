@@ -22,12 +22,11 @@ func (p Planner) forecastWindow(removals int, samples []sdk.LogSample) windowFor
 	inventory := p.inventory()
 	var window time.Duration
 	for _, rule := range slices.Concat([]recovery.RetentionRule{p.Request.Retention}, p.Request.Storage.OtherRules) {
-		window = max(window, rule.MinAge)
-		if !p.Request.Retention.ArchivesWindow() && !rule.ArchivesWindow() && inventory.Remover == recovery.ByHousekeeper {
+		if !p.Request.Retention.ArchivesWindow() && !rule.ArchivesWindow() {
 			window = max(window, rule.RecoveryWindow)
 		}
 	}
-	if window == 0 || inventory.Remover == recovery.ByManager {
+	if window == 0 || inventory.Remover != recovery.ByHousekeeper {
 		return windowForecast{}
 	}
 	for _, s := range inventory.Segments {

@@ -48,7 +48,7 @@ func TestValuesArriveUnchanged(t *testing.T) {
 	config, _ := schema.New(description.Schema, nil)
 	request := sdk.Request{
 		Round: 2, Target: mq.Target{Name: "QM1"}, Config: config, PreviousResults: []sdk.Result{{Action: "a", State: sdk.Done}},
-		Retention: recovery.RetentionRule{Strategy: recovery.FastStartup, MinAge: time.Hour, Unsaved: recovery.SaveUnsaved},
+		Retention: recovery.RetentionRule{Strategy: recovery.FastStartup, RecoveryWindow: time.Hour, Unsaved: recovery.SaveUnsaved},
 	}
 	at := time.Date(2026, 5, 28, 2, 0, 0, 1, time.FixedZone("", 7200))
 	body := bytes.Repeat([]byte("\n\xff\x00{ "), 1<<20) // more than gRPC's default limit

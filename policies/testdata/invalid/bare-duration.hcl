@@ -11,6 +11,6 @@ policy "a" {
   task "journal" "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    min_age  = 30m # ERROR: missing newline after argument # ERROR: missing unit
+    recovery_window  = 30m # ERROR: missing newline after argument # ERROR: missing unit
   }
 }

@@ -11,13 +11,13 @@ policy "a" {
   task "journal" "a" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    min_age  = "" # ERROR: invalid duration: duration "": write a positive integer and one of the units w, d, h, m, s, ms
+    recovery_window  = "" # ERROR: invalid duration: duration "": write a positive integer and one of the units w, d, h, m, s, ms
   }
 
   task "journal" "b" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    min_age  = "1.5h" # ERROR: fractions are not allowed
+    recovery_window  = "1.5h" # ERROR: fractions are not allowed
     schedule {
       cron            = "0 2 * * *"
       timezone        = "UTC"
@@ -30,7 +30,7 @@ policy "a" {
   task "journal" "c" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
-    min_age  = "3M" # ERROR: invalid duration: duration "3M": unit "M" is unknown or out of order: use w, d, h, m, s, ms
+    recovery_window  = "3M" # ERROR: invalid duration: duration "3M": unit "M" is unknown or out of order: use w, d, h, m, s, ms
     schedule {
       cron     = "0 2 * * *"
       timezone = "UTC"

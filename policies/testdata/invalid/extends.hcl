@@ -17,7 +17,7 @@ policy "unquoted" {
 
 policy "too-much" {
   extends = "conservative"
-  min_age = "7d" # ERROR: unknown argument: policy has no argument "min_age"
+  margin  = 7    # ERROR: unknown argument: policy has no argument "margin"
   target  = []   # ERROR: did you mean "targets"?
 
   task "journal" "receivers" {}

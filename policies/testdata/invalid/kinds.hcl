@@ -20,7 +20,7 @@ policy "a" {
     strategy = "${"conservative"}"  # ERROR: interpolation is not supported
     store    = "va${"u"}lt"         # ERROR: interpolation is not supported
     margin   = 1 + 1                # ERROR: operators are not supported
-    min_age  = upper("1h")          # ERROR: unknown function "upper": expected one of env, file
+    recovery_window  = upper("1h")          # ERROR: unknown function "upper": expected one of env, file
     unsaved  = true ? "save" : "x"  # ERROR: operators are not supported
 
     limits {
@@ -38,7 +38,7 @@ policy "words" {
     targets     = ibmi         # ERROR: not a plain value: targets must be a list of strings
     strategy    = conservative # ERROR: write it in quotes: "conservative"
     keep_newest = three        # ERROR: not a plain value: keep_newest must be a number
-    min_age     = week         # ERROR: a duration must be a string with a unit
+    recovery_window     = week         # ERROR: a duration must be a string with a unit
 
     limits {
       max_deletes = few # ERROR: not a plain value: max_deletes must be a number

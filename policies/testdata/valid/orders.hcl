@@ -21,7 +21,7 @@ policy "orders" {
     store       = "vault"
     margin      = 2
     keep_newest = 3
-    min_age     = "1w"
+    recovery_window = "1w"
     unsaved     = "delete"
 
     limits {

@@ -92,7 +92,6 @@ func (k kind) needsStore() bool { return k.name == "multi-archive" }
 
 type policy struct {
 	window        time.Duration
-	setting       string // recovery_window or min_age
 	strategy      string
 	unsaved       string
 	hasStore      bool
@@ -173,7 +172,7 @@ func (s *site) setPolicy(p policy) {
 		fmt.Sprintf("unsaved = %q", p.unsaved),
 	}
 	if p.window > 0 {
-		lines = append(lines, fmt.Sprintf(`%s = "%.0fh"`, p.setting, p.window.Hours()))
+		lines = append(lines, fmt.Sprintf(`recovery_window = "%.0fh"`, p.window.Hours()))
 	}
 	if p.hasStore || s.alwaysNameStore {
 		lines = append(lines, `store = "vault"`)

@@ -76,7 +76,7 @@ func newPair(s *site, ledgerURL string, d difference) *pair {
 	s.check(os.WriteFile(s.path("mqhk.d/ledger.url"), []byte(ledgerURL), 0o600))
 	s.configure("ledger.hcl", `ledger { url = file("ledger.url") }`)
 	s.check(os.Mkdir(s.path("other-vault"), 0o700))
-	p := policy{window: 3 * stalePeriod, setting: "recovery_window", strategy: "conservative", unsaved: "delete"}
+	p := policy{window: 3 * stalePeriod, strategy: "conservative", unsaved: "delete"}
 	if !s.isZOS() && (s.needsStore() || d.name == "another-store" || oneOf(s.rand, true, false)) {
 		p.strategy = oneOf(s.rand, "conservative", "fast-startup")
 		p.unsaved = "save"

@@ -63,7 +63,7 @@ func TestWindowOneRunTooShort(t *testing.T) {
 		t.Run(k.name, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, k, testrun.Rand(0), period)
-			p := policy{window: window, setting: "recovery_window", strategy: "conservative", unsaved: "delete", hasStore: k.needsStore()}
+			p := policy{window: window, strategy: "conservative", unsaved: "delete", hasStore: k.needsStore()}
 			s.setPolicy(p)
 			s.startWorkload(150, 0)
 			var usableSince time.Time
@@ -174,7 +174,6 @@ func (s *site) prune() {
 func (s *site) changeStrategy() {
 	p := policy{
 		window:        s.policy.window,
-		setting:       oneOf(s.rand, "recovery_window", "recovery_window", "recovery_window", "min_age"),
 		strategy:      oneOf(s.rand, s.strategies...),
 		unsaved:       "delete",
 		recordsImages: oneOf(s.rand, true, true, false),
@@ -273,7 +272,7 @@ func TestClockChanges(t *testing.T) {
 }
 
 func (s *site) playHours(count int) {
-	s.setPolicy(policy{window: 2 * time.Hour, setting: "recovery_window", strategy: "conservative", unsaved: "delete", hasStore: s.needsStore(), recordsImages: true})
+	s.setPolicy(policy{window: 2 * time.Hour, strategy: "conservative", unsaved: "delete", hasStore: s.needsStore(), recordsImages: true})
 	s.startWorkload(60, 0)
 	for hour := range count {
 		s.passPeriod(s.backUp)

@@ -236,7 +236,7 @@ func (o *operator) checkDeletions(t *target, before systemState, v visit, start 
 		generations := 0
 		for _, p := range keepers {
 			generations = max(generations, p.keptGenerations())
-			if from := log.keptFrom(p); slices.Max(removed) >= from || p.keepsForAYear {
+			if from := log.keptFrom(p); slices.Max(removed) >= from {
 				o.fail("check 2: the segments %v of %s are gone, but policy %s keeps some of them", removed, name, p.name)
 			}
 		}

@@ -41,7 +41,6 @@ type policy struct {
 	period               time.Duration // an hour, a day, or 0 without a schedule
 	blackoutEnd          time.Time     // midnight, or zero
 	recordsImages        bool
-	keepsForAYear        bool
 	keepNewest           int
 	generations          int // of page set backups
 }
@@ -89,9 +88,6 @@ func (p policy) text(kind systemKind) string {
 		selection += fmt.Sprintf("\nexclude = [%q]", kind.platform()+"/"+p.exclude)
 	}
 	retention := fmt.Sprintf("strategy = %q\nkeep_newest = %d", p.strategy, p.keepNewest)
-	if p.keepsForAYear {
-		retention += "\nmin_age = \"365d\""
-	}
 	return strings.Join(append(lines, kind.tasks(p, selection, retention), "}"), "\n")
 }
 

@@ -31,7 +31,6 @@ type operator struct {
 	agentEnd  time.Time // of that step
 
 	storeDamaged bool // copies may be out of reach, even with the right configuration
-	windowLost   bool // the store was wiped, so min_age would rightly report lost log for a year
 
 	wasAggressive bool // the strategy has been aggressive at some step
 }
@@ -60,7 +59,7 @@ var edits = map[string]operatorStep{
 	"blackout":   {3, (*operator).setBlackout, []string{"on", "on", "on", "off"}},
 	"rotate-key": {1, (*operator).rotateKey, nil},
 	"strict": {4, (*operator).setStrict, []string{
-		"age:scheduled", "age:unscheduled", "age:plan", "newest:scheduled", "newest:unscheduled",
+		"all:scheduled", "all:unscheduled", "all:plan", "newest:scheduled", "newest:unscheduled",
 		"strategy:scheduled", "strategy:unscheduled", "none",
 	}},
 }
@@ -188,11 +187,8 @@ func (o *operator) setStrict(variant string) {
 		strict.strategy = "fast-startup"
 	}
 	switch rule {
-	case "age":
-		strict.keepsForAYear = o.kind.hasStore() && !o.windowLost
-		if !strict.keepsForAYear { // on z/OS, MAXARCH is too small for a year
-			strict.keepNewest = 1000
-		}
+	case "all":
+		strict.keepNewest = 1000
 	case "newest":
 		strict.keepNewest = 6
 	case "strategy":
@@ -358,11 +354,6 @@ func (o *operator) repair(string) {
 	clear(o.damage)
 	o.nightly.exclude = ""
 	o.storePath = "vault"
-	o.windowLost = o.windowLost || o.storeDamaged
-	if o.windowLost && o.strict != nil && o.strict.keepsForAYear {
-		o.strict.keepsForAYear = false
-		o.strict.keepNewest = 1000
-	}
 	o.writeConfiguration()
 	for _, t := range o.targets {
 		if t.limited {

@@ -57,7 +57,7 @@ type logState struct {
 	pageSets       []int // z/OS: the first archive log after each noted backup, oldest first
 }
 
-// keptFrom returns the oldest segment that a policy keeps on the system, apart from min_age.
+// keptFrom returns the oldest segment that a policy keeps on the system.
 func (l logState) keptFrom(p policy) int {
 	newest := slices.Max(append([]int{0}, l.segments...))
 	from := newest + 1 - p.keepNewest

@@ -17,8 +17,8 @@ var sequenceRange = flag.String("sequences", "", "the `FIRST-LAST` numbers of th
 // operatorIncidents are the shortest ways to known faults, and reach each check on each platform.
 var operatorIncidents = map[string]string{
 	"plan mode":          "mode:plan images:1 cron",
-	"unscheduled policy": "strict:age:unscheduled images:1 cron by-hand",
-	"overlapping policy": "strict:age:scheduled images:1 cron cron",
+	"unscheduled policy": "strict:all:unscheduled images:1 cron by-hand",
+	"overlapping policy": "strict:all:scheduled images:1 cron cron",
 	"dropped target":     "remove:target2 cron retire:2 cron",
 	"excluded target":    "exclude:2 images:2 cron",
 	"freeze":             "blackout:on agent:6m fill-disk:1:100 stop:2 agent:6m agent:70m",

@@ -67,7 +67,7 @@ func (r Request) explain(step recovery.Step, storeName string) string {
 		text = "Lift the limits on what one run deletes. They protect against wrong recovery points, so check the recovery points first."
 	case recovery.CostStore:
 		text = fmt.Sprintf("Move the log that waits for a copy to %s.", store)
-		if step.Rule.Window() > 0 {
+		if step.Rule.RecoveryWindow > 0 {
 			text = fmt.Sprintf("Move the log of the recovery window to %s.", store)
 		}
 	case recovery.CostMediaRecovery:
@@ -79,7 +79,7 @@ func (r Request) explain(step recovery.Step, storeName string) string {
 	case recovery.CostDeleteUnsaved:
 		text = "Delete the log that waits for a copy, but that neither a recovery nor the recovery window needs."
 	case recovery.CostWindow:
-		text = fmt.Sprintf("The edit below shortens the recovery window from %s to %s.", humanize.Duration(r.Rule.Window()), humanize.Duration(step.Rule.Window()))
+		text = fmt.Sprintf("The edit below shortens the recovery window from %s to %s.", humanize.Duration(r.Rule.RecoveryWindow), humanize.Duration(step.Rule.RecoveryWindow))
 	}
 	if len(step.Copies) > 0 {
 		text += " Log in a store needs room on the disk again before a backup can be rolled forward. The copies stay until they are pruned."
@@ -95,12 +95,12 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 			"NAME is the oldest segment that the backup needs; see docs/guides/backups.md#notes."
 	)
 	var text string
-	switch window := step.Rule.Window(); {
+	switch window := step.Rule.RecoveryWindow; {
 	case window == 0:
 		text = "Without a recovery window, this gives up every backup that has no note. " + fmt.Sprintf(note, r.Task.Target.Name)
 	case usableSince.IsZero():
 		text = "mqhk cannot say which backups can be rolled forward; see the findings."
-	case window < r.Rule.Window():
+	case window < r.Rule.RecoveryWindow:
 		text = fmt.Sprintf("This gives up the backups that were started before %s and have no note: they can never be rolled forward. "+
 			"Later backups remain usable until they are %s old.", usableSince.Format(layout), humanize.Duration(window))
 	default:
@@ -205,7 +205,7 @@ func (r Request) addEdit(entry *record.ReclaimStep, step recovery.Step) {
 	var plan editor.Plan
 	var err error
 	if len(edits) > 0 {
-		plan, err = r.Edit(edits, step.UsesStore && step.Rule.Window() > 0)
+		plan, err = r.Edit(edits, step.UsesStore && step.Rule.RecoveryWindow > 0)
 	}
 	if err != nil && len(entry.Prerequisites) == 0 {
 		entry.Prerequisites = append(entry.Prerequisites, err.Error())
@@ -268,10 +268,8 @@ func editsBetween(from recovery.RetentionRule, step recovery.Step) []finding.Edi
 	add(from.MaxDeletes != to.MaxDeletes, "limits.max_deletes", policies.NoMaxDeletes, afterApply)
 	add(from.MaxPercent != to.MaxPercent, "limits.max_percent", policies.NoMaxPercent, afterApply)
 	if step.UsesStore {
-		add(from.MinAge != to.MinAge, "min_age", to.MinAge, stays)
 		add(to.Unsaved == recovery.SaveUnsaved, "unsaved", to.Unsaved, stays) // only one of several tasks may have it
 	} else {
-		add(from.MinAge != to.MinAge, "min_age", to.MinAge, afterBackup)
 		add(from.RecoveryWindow != to.RecoveryWindow, "recovery_window", to.RecoveryWindow, afterBackup)
 		add(from.Unsaved != to.Unsaved, "unsaved", to.Unsaved, afterRepair)
 	}

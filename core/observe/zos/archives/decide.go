@@ -17,7 +17,7 @@ const GenerationsSetting = "page_set_generations"
 // RulesFor returns the rules of a task. Without a recovery window, every strategy except
 // aggressive also retains the log for one spare page set backup (see [Rules]).
 func RulesFor(rule recovery.RetentionRule, generations int) Rules {
-	hasWindow := rule.Window() > 0
+	hasWindow := rule.RecoveryWindow > 0
 	return Rules{Generations: generations, Spare: rule.Strategy != recovery.Aggressive && !hasWindow, HasWindow: hasWindow}
 }
 

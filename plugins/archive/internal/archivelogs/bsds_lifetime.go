@@ -44,7 +44,7 @@ func (p *planner) estimateBSDSLifetime(member string) bsdsLifetime {
 		return estimate
 	}
 	// One busy day does not change a forecast for weeks.
-	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed, max(estimate.backupAge, p.request.Retention.Window()))
+	estimate.ArchiveRate = logmap.ArchiveRateOf(m, p.group.Observed, max(estimate.backupAge, p.request.Retention.RecoveryWindow))
 	estimate.PerHour += float64(p.request.Config.Int(switchesPerDaySetting)) / 24
 	estimate.lifetime, ok = estimate.Lifetime()
 	estimate.isUnlimited = !ok

@@ -74,7 +74,7 @@ func (p *planner) uncataloguedFindings(log *archives.Log, needs needs, estimate 
 	add(finding.Warning, oneCopyLeft, "this range is needed for recovery and has only one copy left", restore)
 	add(finding.Warning, onlyInActiveLog, "this range exists only in active log data sets, which will be overwritten while it is needed", restore)
 	consequence := "no recovery depends on them"
-	if p.request.Retention.Window() > 0 {
+	if p.request.Retention.RecoveryWindow > 0 {
 		consequence = "no usable backup depends on them"
 	}
 	if slices.ContainsFunc(log.Inventory.Findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {

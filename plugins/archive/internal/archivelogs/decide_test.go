@@ -160,7 +160,7 @@ func TestChooseCopy(t *testing.T) {
 
 // The limits of the retention rule apply per member and count only data sets that this
 // run can prune. max_deletes and max_percent limit the size of a run. margin keeps extra
-// logs before the oldest needed one, keep_newest keeps the newest logs, and min_age keeps
+// logs before the oldest needed one, keep_newest keeps the newest logs, and recovery_window keeps
 // logs until they have been unneeded for that long.
 func TestLimits(t *testing.T) {
 	g := healthyGroup(t)
@@ -199,9 +199,9 @@ func TestLimits(t *testing.T) {
 	if got := plantest.ArchiveLogs(planGroup(t, healthyGroup(t), request)); got != "2:1" { // keep_newest counts the active log too
 		t.Errorf("keep_newest: %s", got)
 	}
-	request.Retention.KeepNewest, request.Retention.MinAge = 0, time.Hour
+	request.Retention.KeepNewest, request.Retention.RecoveryWindow = 0, time.Hour
 	if plan := planGroup(t, healthyGroup(t), request); len(plan.Actions) > 0 || plantest.Severity(plan, finding.NotChecked) != "" {
-		t.Errorf("min_age without a history: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
+		t.Errorf("recovery_window without a history: %s %v", plantest.ArchiveLogs(plan), plan.Findings)
 	}
 }
 

@@ -61,7 +61,7 @@ func (p *planner) estimateNeeds(log *archives.Log) needs {
 		case n.Kind == recovery.Structure:
 			n.remaining = p.request.Config.Duration(structureIntervalSetting)
 			n.event = "the next structure backup"
-		case n.Origin == recovery.OriginNote && p.request.Retention.Window() == 0:
+		case n.Origin == recovery.OriginNote && p.request.Retention.RecoveryWindow == 0:
 			newer := len(backups) - 1 - slices.Index(backups, n.From)
 			missing := max(kept-newer, 1)
 			n.remaining = untilNext + time.Duration(missing-1)*interval

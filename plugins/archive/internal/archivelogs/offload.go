@@ -21,7 +21,7 @@ func (p *planner) offloadFindings(log *archives.Log) []finding.Finding {
 	noted := slices.IndexFunc(required, func(r recovery.RequiredRange) bool { return r.Origin == recovery.OriginNote || r.Kind == recovery.Hold })
 	object := m.Name
 	var neededBy string
-	switch window := p.request.Retention.Window(); {
+	switch window := p.request.Retention.RecoveryWindow; {
 	case window > 0:
 		neededBy = "the recovery window of " + humanize.Duration(window)
 		object = finding.RecoveryWindow

@@ -38,7 +38,7 @@ func (p *planner) nextPageSetBackup(member string) (untilNext, interval time.Dur
 // latePageSetFindings reports the members whose newest page set backup is too old. They
 // share one finding, because one job usually backs up all of them.
 func (p *planner) latePageSetFindings() []finding.Finding {
-	if p.request.Retention.Window() > 0 { // only special backups have a note
+	if p.request.Retention.RecoveryWindow > 0 { // only special backups have a note
 		return nil
 	}
 	var late []string

@@ -23,7 +23,7 @@ type windowObstacle struct {
 
 // windowObstacles returns the parameters of a member with which the window cannot hold.
 func (p *planner) windowObstacles(log *archives.Log) []windowObstacle {
-	window := p.request.Retention.Window()
+	window := p.request.Retention.RecoveryWindow
 	if window == 0 || log.Map == nil || log.Map.Member.Status.Down() {
 		return nil
 	}
@@ -47,7 +47,7 @@ func (p *planner) windowObstacles(log *archives.Log) []windowObstacle {
 func (p *planner) windowFindings() []finding.Finding {
 	var causes []string
 	required := map[string]int64{} // by parameter
-	longest := p.request.Retention.Window()
+	longest := p.request.Retention.RecoveryWindow
 	for i := range p.facts.Logs {
 		log := &p.facts.Logs[i]
 		for _, o := range p.windowObstacles(log) {
@@ -71,7 +71,7 @@ func (p *planner) windowFindings() []finding.Finding {
 		remedy += fmt.Sprintf("Set MAXARCH(%d) or more (SET LOG, CSQ6LOGP). ", entries)
 	}
 	f := p.newFinding(finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered, because archive logs expire or leave the BSDS too early: %s",
-		humanize.Duration(p.request.Retention.Window()), strings.Join(causes, ", "))
+		humanize.Duration(p.request.Retention.RecoveryWindow), strings.Join(causes, ", "))
 	f = f.About(finding.RecoveryWindow).WithRemedy("%s", strings.TrimSpace(remedy))
 	if longest >= day {
 		f = f.AddToRemedy(fmt.Sprintf("Or, if you rely on no page set backup that is older than %s, make the edit below. It gives up the older backups.", humanize.Duration(longest)))

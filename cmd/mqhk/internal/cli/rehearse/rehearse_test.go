@@ -93,14 +93,14 @@ func TestSeed(t *testing.T) {
 	}
 }
 
-// min_age expires only if the extents' modification times follow the simulated clock.
-func TestMinAgeOnLinux(t *testing.T) {
+// A recovery window releases log only if the backup points follow the simulated clock.
+func TestRecoveryWindowOnLinux(t *testing.T) {
 	testrun.Integration(t)
 	s := newSmallSite(t, `policy "aged" {
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
-    min_age  = "12h"
+    recovery_window = "12h"
     unsaved  = "delete"
   }
 }

@@ -41,7 +41,6 @@ func withWindows(overrides []service.Override, windows []time.Duration) []servic
 			for i, task := range variant.Policy.Tasks {
 				if task.UsesStrategy() {
 					variant.Policy.Tasks[i].RecoveryWindow = window
-					variant.Policy.Tasks[i].MinAge = min(task.MinAge, window)
 				}
 			}
 			all = append(all, variant)
@@ -55,7 +54,7 @@ func windowSeconds(p policies.Policy) int64 {
 	var longest time.Duration
 	for _, task := range p.Tasks {
 		if task.UsesStrategy() {
-			longest = max(longest, task.RetentionRule().Window())
+			longest = max(longest, task.RecoveryWindow)
 		}
 	}
 	return int64(longest.Seconds())
