@@ -227,9 +227,3 @@ func (c *Configuration) Setting(p Policy, t Task, setting string) string {
 	}
 	return ""
 }
-
-// The values of the limits that limit nothing. A target block cannot remove a limit of its policy.
-const (
-	NoMaxDeletes = 1_000_000
-	NoMaxPercent = 100
-)

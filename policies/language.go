@@ -207,9 +207,9 @@ var language = []BlockType{{
 	Name: "limits", Parent: "`task`",
 	Doc: "Limits restrict the deletions of one run, for each queue manager.",
 	Fields: []schema.Field{
-		{Name: "max_deletes", Kind: schema.Int, Min: 1, Max: NoMaxDeletes,
+		{Name: "max_deletes", Kind: schema.Int, Min: 1, Max: recovery.NoMaxDeletes,
 			Doc: "Maximum number of segments. If more are eligible, the oldest are deleted and a finding reports the rest (default no limit)."},
-		{Name: "max_percent", Kind: schema.Int, Min: 1, Max: NoMaxPercent,
+		{Name: "max_percent", Kind: schema.Int, Min: 1, Max: recovery.NoMaxPercent,
 			Doc: "If a run would delete more than this percentage of the segments on the system, it deletes none, and reports a critical finding (default no limit)."},
 	},
 }, {

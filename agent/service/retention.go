@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -28,17 +29,17 @@ func (s *Session) RetentionSettings(target mq.Target) []string {
 			c := run.ConstraintOf(policy, task)
 			window = max(window, c.Rule.RecoveryWindow)
 			add(true, "mode", policies.Apply)
-			add(true, "strategy", c.Rule.Strategy)
-			add(true, "unsaved", c.Rule.Unsaved)
-			add(true, "margin", c.Rule.Margin)
-			add(true, "keep_newest", c.Rule.KeepNewest)
+			for _, setting := range recovery.Settings() {
+				// A limit only postpones a delete, and of the windows only the longest counts.
+				add(!setting.IsLimit() && setting.Name != recovery.SettingWindow, setting.Name, setting.Value(c.Rule))
+			}
 			add(c.Rule.TrustErrorLog, "trust_error_log", true)
 			add(c.Rule.DeletesUnlisted, "allow", policies.AllowDeleteUnlistedArchiveLogs)
 			add(c.Generations > 0, "page_set_generations", c.Generations)
 			add(task.Store != "", "store", s.describeStore(task.Store))
 		}
 	}
-	add(window > 0, "recovery_window", humanize.Duration(window))
+	add(window > 0, recovery.SettingWindow, humanize.Duration(window))
 	slices.Sort(settings)
 	return slices.Compact(settings)
 }

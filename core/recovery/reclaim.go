@@ -134,50 +134,8 @@ func PlanReclaim(inventories []Inventory, rule RetentionRule, goal int64, option
 	}
 }
 
-// TightenedTo returns r with each setting of other that keeps more log on the system.
-func (r RetentionRule) TightenedTo(other RetentionRule) RetentionRule {
-	if r.keepsWindowOnSystem() || other.keepsWindowOnSystem() {
-		r.HasStore = false
-	}
-	r.Strategy = min(r.Strategy, other.Strategy)
-	r.Unsaved = min(r.Unsaved, other.Unsaved)
-	r.Margin = max(r.Margin, other.Margin)
-	r.KeepNewest = max(r.KeepNewest, other.KeepNewest)
-	r.RecoveryWindow = max(r.RecoveryWindow, other.RecoveryWindow)
-	r.MaxDeletes = lowerLimit(r.MaxDeletes, other.MaxDeletes)
-	r.MaxPercent = lowerLimit(r.MaxPercent, other.MaxPercent)
-	return r
-}
-
-// lowerLimit returns the lower of two limits. 0 is no limit.
-func lowerLimit(a, b int) int {
-	if a == 0 || b == 0 {
-		return max(a, b)
-	}
-	return min(a, b)
-}
-
 // keepsWindowOnSystem reports whether the rule has a window whose log does not move to a store.
 func (r RetentionRule) keepsWindowOnSystem() bool { return r.RecoveryWindow > 0 && !r.ArchivesWindow() }
-
-// RelaxedTo returns r with each setting that a [Step] with the rule relaxed has changed.
-func (r RetentionRule) RelaxedTo(relaxed RetentionRule) RetentionRule {
-	if relaxed.ArchivesWindow() {
-		r = r.withStore()
-	}
-	r.Strategy = max(r.Strategy, relaxed.Strategy)
-	r.Unsaved = max(r.Unsaved, relaxed.Unsaved)
-	r.Margin = min(r.Margin, relaxed.Margin)
-	r.KeepNewest = min(r.KeepNewest, relaxed.KeepNewest)
-	r.RecoveryWindow = min(r.RecoveryWindow, relaxed.RecoveryWindow)
-	if relaxed.MaxDeletes == 0 {
-		r.MaxDeletes = 0
-	}
-	if relaxed.MaxPercent == 0 {
-		r.MaxPercent = 0
-	}
-	return r
-}
 
 // withStore returns the rule that protects the same backups as r, but keeps their log in a store.
 func (r RetentionRule) withStore() RetentionRule {
@@ -461,23 +419,14 @@ func decideAll(inventories []Inventory, rule RetentionRule) ([]*decider, string)
 
 // undoNeedlessRelaxations restores each setting of the original rule whose relaxation
 // does not affect the deletions, so that the operator changes no more of the policy than
-// necessary. It restores no window, because no step shortens one without need.
+// necessary.
 func undoNeedlessRelaxations(inventories []Inventory, relaxed, original RetentionRule) RetentionRule {
 	deciders, _ := decideAll(inventories, relaxed)
-	for _, restore := range []func(*RetentionRule){
-		func(p *RetentionRule) {
-			// The log of the window must go on moving to the store when the strategy has been set back.
-			if p.Unsaved != SaveUnsaved || p.RecoveryWindow == 0 || inventories[0].Remover != ByHousekeeper {
-				p.Unsaved = original.Unsaved
-			}
-		},
-		func(p *RetentionRule) { p.Margin = original.Margin },
-		func(p *RetentionRule) { p.KeepNewest = original.KeepNewest },
-		func(p *RetentionRule) { p.MaxPercent = original.MaxPercent },
-		func(p *RetentionRule) { p.MaxDeletes = original.MaxDeletes },
-	} {
-		tighter := relaxed
-		restore(&tighter)
+	for _, s := range settings {
+		if !mayRestore(s, relaxed, inventories[0].Remover) {
+			continue
+		}
+		tighter := s.With(relaxed, s.Value(original))
 		if tighter == relaxed {
 			continue
 		}
@@ -486,6 +435,17 @@ func undoNeedlessRelaxations(inventories []Inventory, relaxed, original Retentio
 		}
 	}
 	return relaxed
+}
+
+// mayRestore reports whether [undoNeedlessRelaxations] tries the original value of a setting.
+func mayRestore(s Setting, relaxed RetentionRule, remover Remover) bool {
+	switch s.Name {
+	case SettingWindow, SettingStrategy: // no step changes them without need
+		return false
+	case SettingUnsaved: // the log of the window must go on moving to the store when the strategy has been set back
+		return relaxed.Unsaved != SaveUnsaved || relaxed.RecoveryWindow == 0 || remover != ByHousekeeper
+	}
+	return true
 }
 
 // sameDeletions reports whether two results delete and archive the same segments.

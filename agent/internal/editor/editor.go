@@ -141,7 +141,7 @@ func (e Editor) Plan(r Request) (Plan, error) {
 // losesBackups reports whether the changes turn deletion on for a log that no recovery window
 // protects. On z/OS, mqhk keeps the whole log in that case.
 func losesBackups(changes []Change) bool {
-	hasWindow := slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "recovery_window" })
+	hasWindow := slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == recovery.SettingWindow })
 	return !hasWindow && slices.ContainsFunc(changes, func(c Change) bool {
 		return c.Setting == "mode" && c.Task.UsesStrategy() && c.Task.RecoveryWindow == 0 && c.Target.Platform != mq.ZOS
 	})
@@ -269,7 +269,7 @@ func holdsWindowBack(t policyTask, edit finding.Edit) bool {
 	switch edit.Setting {
 	case "store":
 		return t.Store == ""
-	case "unsaved":
+	case recovery.SettingUnsaved:
 		return t.Strategy == recovery.Conservative
 	}
 	return false
@@ -288,7 +288,7 @@ func (e Editor) change(instance mq.Target, t policyTask, edit finding.Edit) []Ch
 	return []Change{{Edit: edit, Target: instance, Policy: t.policy, Task: t.Task, Earlier: earlier}}
 }
 
-func isWindow(edit finding.Edit) bool { return edit.Setting == "recovery_window" }
+func isWindow(edit finding.Edit) bool { return edit.Setting == recovery.SettingWindow }
 
 // durationOf returns 0 for an invalid value, which the check of the block then rejects.
 func durationOf(edit finding.Edit) time.Duration {
@@ -356,41 +356,45 @@ func withInheritedWindow(changes []Change, own policyTask, others []policyTask, 
 	if longest <= own.window() {
 		return changes
 	}
-	inherited := finding.Set("recovery_window", longest)
+	inherited := finding.Set(recovery.SettingWindow, longest)
 	window := Change{Edit: inherited, Target: changes[0].Target, Policy: own.policy, Task: own.Task, Earlier: inherited.Value}
-	if shorter, ok := find(edits, "recovery_window"); ok {
+	if shorter, ok := find(edits, recovery.SettingWindow); ok {
 		window.Edit = shorter
 	}
-	return append(slices.DeleteFunc(changes, func(c Change) bool { return c.Setting == "recovery_window" }), window)
+	return append(slices.DeleteFunc(changes, func(c Change) bool { return c.Setting == recovery.SettingWindow }), window)
 }
 
 // compareRetention reports whether a rule keeps more log than it would with an edit. isRetention is
 // false for a setting that does not decide which log is kept.
 func (r Request) compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore, isRetention bool) {
-	text := strings.Trim(edit.Value, `"`)
-	number, _ := strconv.Atoi(text) // an invalid value is found when the block is checked
-	switch edit.Setting {
-	case "recovery_window":
-		return rule.RecoveryWindow > durationOf(edit), true
-	case "keep_newest":
-		return rule.KeepNewest > number, true
-	case "margin":
-		return rule.Margin > number, true
-	case "limits.max_deletes":
-		return rule.MaxDeletes > 0 && rule.MaxDeletes < number, true
-	case "limits.max_percent":
-		return rule.MaxPercent > 0 && rule.MaxPercent < number, true
-	case "strategy":
-		strategy, _ := recovery.ParseStrategy(text)
-		return rule.Strategy < strategy, true
-	case "unsaved":
-		if !r.OnlyRelax { // a task that saves the segments keeps them only while its store is full or unusable
-			return rule.Unsaved == recovery.DeferUnsaved, true
-		}
-		unsaved, _ := recovery.ParseUnsaved(text)
-		return rule.Unsaved < unsaved, true
+	setting, isRetention := recovery.FindSetting(edit.Setting)
+	if !isRetention {
+		return false, false
 	}
-	return false, false
+	// A task that saves the segments keeps them only while its store is full or unusable.
+	if setting.Name == recovery.SettingUnsaved && !r.OnlyRelax {
+		return rule.Unsaved == recovery.DeferUnsaved, true
+	}
+	edited := setting.With(rule, parseLike(setting.Value(rule), edit))
+	return setting.KeepsMore(rule, edited), true
+}
+
+// parseLike returns the value of an edit in the type of sample. An invalid value gives the zero
+// value, and is found when the block is checked.
+func parseLike(sample any, edit finding.Edit) any {
+	text := strings.Trim(edit.Value, `"`)
+	var value any
+	switch sample.(type) {
+	case time.Duration:
+		value = durationOf(edit)
+	case recovery.Strategy:
+		value, _ = recovery.ParseStrategy(text)
+	case recovery.Unsaved:
+		value, _ = recovery.ParseUnsaved(text)
+	default:
+		value, _ = strconv.Atoi(text)
+	}
+	return value
 }
 
 // describePolicy returns the instructions for the changes to one policy.
@@ -435,7 +439,7 @@ func blockChanges(changes []Change) []policies.Change {
 		switch {
 		case c.AllTasks && c.Policy.SetsModePlan(c.Task):
 			written = append(written, inTask)
-		case c.AllTasks, c.Setting == "recovery_window" && isOnlyWindow(c):
+		case c.AllTasks, c.Setting == recovery.SettingWindow && isOnlyWindow(c):
 			written = append(written, inBlock)
 		default:
 			written = append(written, inTask)

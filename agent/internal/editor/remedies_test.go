@@ -7,6 +7,7 @@ import (
 	"go/ast"
 	"go/parser"
 	"go/token"
+	"go/types"
 	"io/fs"
 	"maps"
 	"os"
@@ -22,6 +23,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/printededit"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/policies"
@@ -152,21 +154,15 @@ var (
 // edits returns the edits that a file creates.
 func (f sourceFile) edits(t *testing.T) []finding.Edit {
 	var edits []finding.Edit
-	add := func(settingArg, valueArg ast.Expr) bool {
-		setting, ok := f.text(settingArg)
-		if !ok {
-			return false
-		}
+	add := func(setting string, valueArg ast.Expr) {
 		advised, ok := advisedSettings[setting]
 		if !ok {
 			t.Errorf("%s advises the setting %s; add it to advisedSettings", f.path, setting)
-			return true
+			return
 		}
 		edits = append(edits, finding.Set(setting, f.valueOr(valueArg, advised.sample)))
-		return true
 	}
-	var wrapper string // the last function literal that was given a name
-	var wrappers []string
+	var listsSettings bool // the file has called recovery.Settings
 	for node := range ast.Preorder(f.File) {
 		switch n := node.(type) {
 		case *ast.SelectorExpr:
@@ -177,20 +173,19 @@ func (f sourceFile) edits(t *testing.T) []finding.Edit {
 			if f.refersTo(n.Type, "Edit") && len(n.Elts) > 0 && f.path != "core/finding/edit.go" {
 				t.Errorf("%s must create its edits with finding.Set", f.path)
 			}
-		case *ast.AssignStmt:
-			if _, ok := n.Rhs[0].(*ast.FuncLit); ok {
-				wrapper = fmt.Sprint(n.Lhs[0])
-			}
 		case *ast.CallExpr:
-			isKnown := true
-			if f.refersTo(n.Fun, "Set") && !add(n.Args[0], n.Args[1]) {
-				wrappers = append(wrappers, wrapper)
-				isKnown = wrapper != ""
-			} else if slices.Contains(wrappers, fmt.Sprint(n.Fun)) { // its first constant argument is the setting
-				i := slices.IndexFunc(n.Args, func(e ast.Expr) bool { _, ok := f.text(e); return ok })
-				isKnown = i >= 0 && add(n.Args[i], n.Args[i+1])
+			listsSettings = listsSettings || types.ExprString(n.Fun) == "recovery.Settings"
+			if !f.refersTo(n.Fun, "Set") {
+				continue
 			}
-			if !isKnown {
+			switch setting, isConstant := f.text(n.Args[0]); {
+			case isConstant:
+				add(setting, n.Args[1])
+			case listsSettings:
+				for _, s := range recovery.Settings() {
+					add(s.Name, n.Args[1])
+				}
+			default:
 				t.Errorf("%s has an edit whose setting is not a constant", f.path)
 			}
 		}

@@ -16,7 +16,6 @@ import (
 	"github.com/mqhk/mqhk/core/space"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
-	"github.com/mqhk/mqhk/policies"
 )
 
 // describeStep returns a step as the operator sees it.
@@ -251,30 +250,34 @@ func (r Request) describeAfterwards(step recovery.Step, plan editor.Plan) string
 
 // editsBetween returns the edits that relax a rule to that of a step.
 func editsBetween(from recovery.RetentionRule, step recovery.Step) []finding.Edit {
-	const (
-		stays       = ""
-		afterApply  = "When the disk has room again"
-		afterBackup = "When you have taken a new backup, and the disk has room for the longer window"
-		afterImages = "When the disk has room, record media images, and before the next apply"
-		afterRepair = "When the log can be copied again"
-	)
-	to := step.Rule
 	var edits []finding.Edit
-	add := func(differs bool, setting string, value any, until string) {
-		if differs {
-			edits = append(edits, finding.Set(setting, value).Temporary(until))
+	for _, s := range recovery.Settings() {
+		value := s.Value(step.Rule)
+		switch {
+		case s.Name == recovery.SettingUnsaved && step.UsesStore:
+			// The edit stays. It is needed even if this task has the value, because another may lack it.
+			if value == recovery.SaveUnsaved {
+				edits = append(edits, finding.Set(s.Name, value))
+			}
+		case value == s.Value(from):
+		case s.IsLimit():
+			edits = append(edits, finding.Set(s.Name, s.NoLimit).Temporary(whenToUndo(s)))
+		default:
+			edits = append(edits, finding.Set(s.Name, value).Temporary(whenToUndo(s)))
 		}
 	}
-	add(from.MaxDeletes != to.MaxDeletes, "limits.max_deletes", policies.NoMaxDeletes, afterApply)
-	add(from.MaxPercent != to.MaxPercent, "limits.max_percent", policies.NoMaxPercent, afterApply)
-	if step.UsesStore {
-		add(to.Unsaved == recovery.SaveUnsaved, "unsaved", to.Unsaved, stays) // only one of several tasks may have it
-	} else {
-		add(from.RecoveryWindow != to.RecoveryWindow, "recovery_window", to.RecoveryWindow, afterBackup)
-		add(from.Unsaved != to.Unsaved, "unsaved", to.Unsaved, afterRepair)
-	}
-	add(from.KeepNewest != to.KeepNewest, "keep_newest", to.KeepNewest, afterApply)
-	add(from.Margin != to.Margin, "margin", to.Margin, afterApply)
-	add(from.Strategy != to.Strategy, "strategy", to.Strategy, afterImages)
 	return edits
+}
+
+// whenToUndo returns the [finding.Edit.Until] of an edit that relaxes a setting.
+func whenToUndo(s recovery.Setting) string {
+	switch s.Name {
+	case recovery.SettingWindow:
+		return "When you have taken a new backup, and the disk has room for the longer window"
+	case recovery.SettingUnsaved:
+		return "When the log can be copied again"
+	case recovery.SettingStrategy:
+		return "When the disk has room, record media images, and before the next apply"
+	}
+	return "When the disk has room again"
 }
