@@ -86,6 +86,11 @@ func newLimit(name string, field func(*RetentionRule) *int, noLimit int) Setting
 func isHigher[T cmp.Ordered](a, b T) bool { return a > b }
 func isLower[T cmp.Ordered](a, b T) bool  { return a < b }
 
+// ExceedsMaxPercent reports whether MaxPercent forbids one run to delete so many of the segments that are present.
+func (r RetentionRule) ExceedsMaxPercent(deletes, present int) bool {
+	return r.MaxPercent > 0 && deletes*100 > r.MaxPercent*present
+}
+
 // TightenedTo returns r with each setting of other that keeps more log on the system.
 func (r RetentionRule) TightenedTo(other RetentionRule) RetentionRule {
 	if r.keepsWindowOnSystem() || other.keepsWindowOnSystem() {

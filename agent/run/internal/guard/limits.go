@@ -86,8 +86,8 @@ func (t Tally) limitReached(task Task, kind sdk.Kind, s recovery.Segment) (polic
 		if most := c.Rule.MaxDeletes; most > 0 && removed >= most {
 			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %s per run", c.Policy, on.CountSegments(most))
 		}
-		if percent := c.Rule.MaxPercent; percent > 0 && hasPercentLimit && (listed+1)*100 > percent*present {
-			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, percent, on.SegmentNoun())
+		if hasPercentLimit && c.Rule.ExceedsMaxPercent(listed+1, present) {
+			return c.Policy, fmt.Sprintf("policy %s allows deleting at most %d percent of the %ss per run", c.Policy, c.Rule.MaxPercent, on.SegmentNoun())
 		}
 	}
 	return "", ""

@@ -192,10 +192,10 @@ func (in Input) checkPercentOfRun(marks []Mark) []finding.Finding {
 		}
 	}
 	for _, c := range in.Task.Constraints {
-		if limit := c.Rule.MaxPercent; limit > 0 && len(marks) > 0 && deletes*100 > limit*present {
+		if len(marks) > 0 && c.Rule.ExceedsMaxPercent(deletes, present) {
 			return []finding.Finding{finding.ForTarget(in.Task.Target.Name, finding.LimitReached,
 				"some of the marked %ss may wait for a later run, because policy %s allows deleting at most %d percent per run",
-				in.Task.Target.Platform.SegmentNoun(), c.Policy, limit).About(c.Policy)}
+				in.Task.Target.Platform.SegmentNoun(), c.Policy, c.Rule.MaxPercent).About(c.Policy)}
 		}
 	}
 	return nil

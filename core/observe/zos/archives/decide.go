@@ -90,7 +90,7 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) r
 				manager.Verdicts[i] = f.Logs[logIndex].DataSets[i].restrict(verdict, op, g.Now.Time)
 			}
 		}
-		if exceeded := checkMaxPercent(manager.Inventory, manager.Verdicts, rule.MaxPercent); len(exceeded) > 0 {
+		if exceeded := checkMaxPercent(manager.Inventory, manager.Verdicts, rule); len(exceeded) > 0 {
 			decision.Findings = append(exceeded, decision.Findings...)
 			manager.Inventory.Findings = slices.Concat(manager.Inventory.Findings, exceeded)
 			decision.Managers[logIndex] = recovery.Decide([]recovery.Inventory{manager.Inventory}, effective).Managers[0]
@@ -108,11 +108,11 @@ func isSpare(verdicts []recovery.Verdict, i int) bool {
 	return i >= 0 && (verdicts[i].Reason == "margin" || verdicts[i].Reason == "keep-newest")
 }
 
-// checkMaxPercent returns a finding if more than maxPercent of the data sets are eligible
+// checkMaxPercent returns a finding if more than rule.MaxPercent of the data sets are eligible
 // for deletion. It must run after [DataSet.restrict]. Otherwise it would count data sets
 // that are already migrated or have not expired; these remain run after run, so the limit
 // would stay exceeded.
-func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPercent int) []finding.Finding {
+func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, rule recovery.RetentionRule) []finding.Finding {
 	eligible := 0
 	present := 0
 	for i, verdict := range verdicts {
@@ -123,11 +123,11 @@ func checkMaxPercent(inv recovery.Inventory, verdicts []recovery.Verdict, maxPer
 			eligible++
 		}
 	}
-	if maxPercent == 0 || eligible*100 <= maxPercent*present {
+	if !rule.ExceedsMaxPercent(eligible, present) {
 		return nil
 	}
 	return []finding.Finding{finding.New(finding.PercentLimitExceeded,
-		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, maxPercent).
+		"%s: %d of %d log data sets are eligible, more than max_percent = %d", inv.QueueManager, eligible, present, rule.MaxPercent).
 		About(inv.QueueManager).WithMeasurement(float64(eligible), finding.Count)}
 }
 
