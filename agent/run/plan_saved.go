@@ -335,7 +335,7 @@ func deferNewerLog(j job, checked guard.Result) guard.Result {
 }
 
 // reasonSavedPlan is the reason of a verdict that follows from a saved plan.
-const reasonSavedPlan = "saved-plan"
+const reasonSavedPlan recovery.Reason = "saved-plan"
 
 // compareWithFreshPlan replaces the Items and LogWrite of each saved command with those from a fresh
 // plan. Items describes the target's state before the command, and the plugin confirms

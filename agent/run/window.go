@@ -143,7 +143,7 @@ func (j job) isAboutBindingWindow(f finding.Finding) bool {
 // them, it adds how much they take, and how to see the options.
 func (j job) withWindowRemedy(deferred []finding.Finding, round account.Round) []finding.Finding {
 	i := slices.IndexFunc(deferred, j.isAboutBindingWindow)
-	bytes := round.BytesWithReason(string(finding.OtherPolicyKeeps))
+	bytes := round.BytesWithReason(recovery.Reason(finding.OtherPolicyKeeps))
 	if i < 0 || bytes == 0 || j.traits().Migrates {
 		return deferred
 	}

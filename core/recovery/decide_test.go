@@ -233,8 +233,8 @@ func withFailedCatalogQuery(inv *Inventory) {
 func TestWaitsForCopy(t *testing.T) {
 	for verdict, want := range map[Verdict]bool{
 		{Kind: ArchiveDelete}:                           true,
-		{Kind: Defer, Reason: string(finding.NotSaved)}: true,
-		{Kind: Defer, Reason: string(finding.OnHold)}:   false,
+		{Kind: Defer, Reason: Reason(finding.NotSaved)}: true,
+		{Kind: Defer, Reason: Reason(finding.OnHold)}:   false,
 	} {
 		if got := verdict.WaitsForCopy(); got != want {
 			t.Errorf("%+v: got %t", verdict, got)

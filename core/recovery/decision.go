@@ -44,20 +44,36 @@ func (k VerdictKind) Deletes() bool { return k == Delete || k == ArchiveDelete }
 // Verdict is the decision for one segment.
 type Verdict struct {
 	Kind        VerdictKind `json:"kind"`
-	Reason      string      `json:"reason"`      // a stable identifier, such as needed-restart or not-saved
+	Reason      Reason      `json:"reason"`
 	Explanation string      `json:"explanation"` // the reason as text for the report
 }
 
+// Reason is a stable identifier for the cause of a verdict, such as needed-restart. If a finding is
+// the cause, it is the code of that finding. A platform may have reasons of its own.
+type Reason string
+
+// The reasons of the segments that [RetentionRule.Margin] and [RetentionRule.KeepNewest] keep.
+const (
+	ReasonMargin     Reason = "margin"
+	ReasonKeepNewest Reason = "keep-newest"
+)
+
+// ReasonBehind is the reason of a segment that waits only because an older one is not deleted.
+const ReasonBehind Reason = "behind"
+
+// Reason returns the reason of a segment that a range of this kind needs.
+func (k RangeKind) Reason() Reason { return Reason("needed-" + k.String()) }
+
 // ReasonKeptWithLog is the reason why a [BSDSCopy] is kept if its archive log is. Reports leave
 // these segments out, because they would double the length of a list and say nothing new.
-const ReasonKeptWithLog = "kept-with-log"
+const ReasonKeptWithLog Reason = "kept-with-log"
 
 // KeptWithLog is the verdict with that reason.
 var KeptWithLog = Verdict{Keep, ReasonKeptWithLog, "the BSDS copy of a log that is kept"}
 
 // WaitsForCopy reports whether the segment may be deleted once a store has a copy of it.
 func (v Verdict) WaitsForCopy() bool {
-	return v.Kind == ArchiveDelete || v.Kind == Defer && v.Reason == string(finding.NotSaved)
+	return v.Kind == ArchiveDelete || v.Kind == Defer && v.Reason == Reason(finding.NotSaved)
 }
 
 // Decision is the result of [Decide] for all queue managers of a target.

@@ -35,7 +35,7 @@ func (d *decider) adjustForManagedLog() {
 		// Replace the verdicts that assume that mqhk deletes: deletions, and deletions
 		// held back because the segment is not saved or is behind an older segment that
 		// is kept.
-		if v.Kind.Deletes() || v.Kind == Defer && (v.Reason == string(finding.NotSaved) || v.Reason == "behind") {
+		if v.Kind.Deletes() || v.Kind == Defer && (v.Reason == Reason(finding.NotSaved) || v.Reason == ReasonBehind) {
 			*v = Verdict{Keep, ReasonManagerRemoves, "not needed for recovery; the queue manager removes or reuses it"}
 			if i >= d.firstNeeded {
 				v.Explanation = "needed for media recovery; the queue manager removes or reuses it when it is no longer needed"
@@ -104,11 +104,11 @@ func (m ManagerDecision) ShouldNotify(i int) bool {
 
 // ReasonManagerRemoves is the verdict reason of the segments that are kept only because it is up to the
 // queue manager to remove them.
-const ReasonManagerRemoves = "queue-manager-removes"
+const ReasonManagerRemoves Reason = "queue-manager-removes"
 
 // reasonNotArchived is the verdict reason of the segments that are to be reported to the
 // queue manager as archived.
-const reasonNotArchived = "not-archived"
+const reasonNotArchived Reason = "not-archived"
 
 // notificationDelayCheck returns a function that reports whether segment i must not be
 // reported as archived yet, with a verdict that says why. The queue manager may remove a
@@ -126,13 +126,13 @@ func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	return func(i int) (Verdict, bool) {
 		switch {
 		case i >= holdFrom:
-			return Verdict{Defer, string(finding.OnHold), "held: " + hold.Source}, true
+			return Verdict{Defer, Reason(finding.OnHold), "held: " + hold.Source}, true
 		case i >= replayFrom:
-			return Verdict{Keep, "needed-" + Replay.String(), "needed by " + cmp.Or(replay.Source, "the "+replay.describe())}, true
+			return Verdict{Keep, Replay.Reason(), "needed by " + cmp.Or(replay.Source, "the "+replay.describe())}, true
 		case i >= marginStart:
-			return Verdict{Keep, "margin", fmt.Sprintf("within the margin of %d kept beyond the needed range, or newer", d.rule.Margin)}, true
+			return Verdict{Keep, ReasonMargin, fmt.Sprintf("within the margin of %d kept beyond the needed range, or newer", d.rule.Margin)}, true
 		case i >= newestStart:
-			return Verdict{Keep, "keep-newest", fmt.Sprintf("one of the %d newest", d.rule.KeepNewest)}, true
+			return Verdict{Keep, ReasonKeepNewest, fmt.Sprintf("one of the %d newest", d.rule.KeepNewest)}, true
 		}
 		return Verdict{}, false
 	}
@@ -181,7 +181,7 @@ func (d *decider) limitNotifications() {
 		count++
 		if count > limit {
 			_, hasCopy := d.copies[d.Segments[i].ID]
-			d.verdicts[i] = withoutNotification(Verdict{Defer, string(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, hasCopy)
+			d.verdicts[i] = withoutNotification(Verdict{Defer, Reason(finding.LimitReached), fmt.Sprintf("not among the oldest %d", limit)}, hasCopy)
 		}
 	}
 	if count > limit {

@@ -233,7 +233,7 @@ func TestNotifyDelayReason(t *testing.T) {
 	inv := Inventory{QueueManager: "QM", Ordered: true, Segments: chain("oc"), Remover: ByManagerOnceArchived,
 		Required: []RequiredRange{rangeAt(Restart, 1), rangeAt(Media, 1), {Kind: Hold, From: 1, Source: "hold 1"}}}
 	v := Decide([]Inventory{inv}, RetentionRule{Strategy: Conservative, KeepNewest: 50}).Managers[0].Verdicts[0]
-	want := Verdict{Archive, string(finding.OnHold), "held: hold 1; copied, but not yet reported to the queue manager as archived"}
+	want := Verdict{Archive, Reason(finding.OnHold), "held: hold 1; copied, but not yet reported to the queue manager as archived"}
 	if v != want {
 		t.Errorf("verdict = %+v, want %+v", v, want)
 	}

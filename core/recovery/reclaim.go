@@ -466,8 +466,9 @@ func sameDeletions(a, b []*decider) bool {
 // gets its own group, because it can be released separately.
 func (p reclaimPlanner) retained(first, second reclaimPath) []Retained {
 	type key struct {
-		manager, reason, hold string
-		needed                bool
+		manager, hold string
+		reason        Reason
+		needed        bool
 	}
 	var retained []Retained
 	groups := make(map[key]int)
@@ -479,7 +480,7 @@ func (p reclaimPlanner) retained(first, second reclaimPath) []Retained {
 			}
 			v := d.verdicts[i]
 			k := key{manager: d.QueueManager, reason: v.Reason, needed: i >= d.firstNeeded}
-			if v.Reason == string(finding.OnHold) {
+			if v.Reason == Reason(finding.OnHold) {
 				k.hold = v.Explanation
 				k.needed = false
 			}

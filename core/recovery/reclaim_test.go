@@ -51,7 +51,7 @@ func formatSteps(plan ReclaimPlan) string {
 func formatRetained(plan ReclaimPlan) string {
 	var list []string
 	for _, r := range plan.Retained {
-		text := r.Verdict.Reason + ":" + r.First.Name + "-" + r.Last.Name
+		text := string(r.Verdict.Reason) + ":" + r.First.Name + "-" + r.Last.Name
 		if r.Needed {
 			text += "*"
 		}

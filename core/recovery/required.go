@@ -215,7 +215,7 @@ func (d *decider) keepNeeded() {
 		case s.State == Absent:
 			d.verdicts[i] = d.absentVerdict(i)
 		case !s.hasEntries():
-			d.verdicts[i] = Verdict{Keep, s.State.String(), "contains no log data"}
+			d.verdicts[i] = Verdict{Keep, Reason(s.State.String()), "contains no log data"}
 		case i == d.current:
 			d.verdicts[i] = Verdict{Keep, "current", "currently being written"}
 		case i >= d.firstKept:
@@ -245,9 +245,9 @@ func (d *decider) absentVerdict(i int) Verdict {
 		return Verdict{Archived, "in-store", "in store " + c.Store + "; restore it before a recovery that needs it"}
 	}
 	if d.copiesUnknown {
-		return Verdict{Keep, string(finding.StoreUnreadable), "needed and not on the system; a store is missing or unreadable"}
+		return Verdict{Keep, Reason(finding.StoreUnreadable), "needed and not on the system; a store is missing or unreadable"}
 	}
-	return Verdict{Lost, string(finding.SegmentMissing), "needed, but neither on the system nor in a store"}
+	return Verdict{Lost, Reason(finding.SegmentMissing), "needed, but neither on the system nor in a store"}
 }
 
 // verdictSpan is a verdict that applies to consecutive segments. It ends where the next
@@ -300,7 +300,7 @@ func (d *decider) rangesCovering(i int, wanted func(RangeKind) bool) map[RangeKi
 // segment.
 func (d *decider) keepVerdict(i int) (Verdict, bool) {
 	covering := d.rangesCovering(i, d.rule.Strategy.keepsOnSystem)
-	var reason string
+	var reason Reason
 	var points []string
 	for kind := Restart; kind <= Hold; kind++ {
 		required, ok := covering[kind]
@@ -308,15 +308,15 @@ func (d *decider) keepVerdict(i int) (Verdict, bool) {
 			continue
 		}
 		if reason == "" {
-			reason = "needed-" + kind.String()
+			reason = kind.Reason()
 		}
 		points = append(points, d.pointLabel(required))
 	}
 	switch {
 	case len(points) == 0:
 		return Verdict{}, false
-	case reason == "needed-"+Hold.String(): // Hold is the last kind, so no recovery keeps the segment
-		return Verdict{Defer, string(finding.OnHold), "held: " + points[0]}, true
+	case reason == Hold.Reason(): // Hold is the last kind, so no recovery keeps the segment
+		return Verdict{Defer, Reason(finding.OnHold), "held: " + points[0]}, true
 	}
 	return Verdict{Keep, reason, "needed by the " + strings.Join(points, " and the ")}, true
 }

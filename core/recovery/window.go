@@ -323,7 +323,7 @@ type windowRange struct {
 }
 
 // ReasonWindow is the reason of the verdicts that follow from [RetentionRule.RecoveryWindow].
-const ReasonWindow = "recovery-window"
+const ReasonWindow Reason = "recovery-window"
 
 func (d *decider) newWindowRange() windowRange {
 	window := d.rule.RecoveryWindow

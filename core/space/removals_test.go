@@ -34,7 +34,7 @@ func TestRemovals(t *testing.T) {
 		other      recovery.RetentionRule
 		canArchive bool
 		want       []Removal
-		keptBy     string
+		keptBy     recovery.Reason
 	}{
 		"the other task waits for the copy": {recovery.RetentionRule{}, true, []Removal{{3, false}, {4, true}}, "current"},
 		"the other task keeps more":         {recovery.RetentionRule{Margin: 1}, true, []Removal{{3, false}}, "margin"},

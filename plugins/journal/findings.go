@@ -178,7 +178,7 @@ const saveInterval = 36 * time.Hour
 // may only be waiting for the next save.
 func allowForNightlySave(state ibmi.JournalState, decision recovery.Decision) {
 	manager := decision.Managers[0]
-	oldest := slices.IndexFunc(manager.Verdicts, func(v recovery.Verdict) bool { return v.Reason == string(finding.NotSaved) })
+	oldest := slices.IndexFunc(manager.Verdicts, func(v recovery.Verdict) bool { return v.Reason == recovery.Reason(finding.NotSaved) })
 	isWaiting := oldest >= 0 && slices.ContainsFunc(state.Receivers, func(r ibmi.Receiver) bool {
 		return r.ID == manager.Inventory.Segments[oldest].ID && isDetachedWithin(state, r, saveInterval)
 	})

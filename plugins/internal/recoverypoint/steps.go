@@ -145,7 +145,7 @@ func deferFrom(manager recovery.ManagerDecision, deletes int, why string) recove
 		}
 		deletes--
 		if deletes < 0 {
-			verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(space.NoRoom), Explanation: why}
+			verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(space.NoRoom), Explanation: why}
 		}
 	}
 	return manager.WithVerdicts(verdicts)

@@ -32,7 +32,7 @@ func decisionOf(text string) recovery.Decision {
 		m := &decision.Managers[len(decision.Managers)-1]
 		position := recovery.Position(len(m.Verdicts) + 1)
 		s := recovery.Segment{ID: id, From: position, To: position, Bytes: segmentBytes, State: recovery.Online, Migrated: strings.HasSuffix(name, "~")}
-		verdict := recovery.Verdict{Kind: recovery.ParseVerdictKind(kind), Reason: reason}
+		verdict := recovery.Verdict{Kind: recovery.ParseVerdictKind(kind), Reason: recovery.Reason(reason)}
 		if verdict.Kind == recovery.Archived || verdict.Kind == recovery.Lost {
 			s.State = recovery.Absent
 			s.Bytes = 0

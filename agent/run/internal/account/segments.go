@@ -49,7 +49,7 @@ func (s segment) id() recovery.SegmentID {
 func (s segment) record() record.Segment {
 	return record.Segment{
 		Name: s.name, Library: s.library, QueueManager: s.queueManager,
-		Verdict: s.verdict.Kind.String(), Reason: s.verdict.Reason, Explanation: s.verdict.Explanation,
+		Verdict: s.verdict.Kind.String(), Reason: string(s.verdict.Reason), Explanation: s.verdict.Explanation,
 		Bytes: s.bytes, State: s.state.String(), Opened: s.opened,
 	}
 }
@@ -64,7 +64,7 @@ func (r *Round) addSegments(manager recovery.ManagerDecision) {
 			continue
 		}
 		if r.refusal != nil && (verdict.Kind.Deletes() || verdict.Kind == recovery.Archive) {
-			verdict = recovery.Verdict{Kind: recovery.Defer, Reason: string(r.refusal.Code), Explanation: recovery.BlockedPrefix + r.refusal.Message}
+			verdict = recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(r.refusal.Code), Explanation: recovery.BlockedPrefix + r.refusal.Message}
 		}
 		class, member := newSegment(s, verdict)
 		if len(members) == 0 || *r.segments[len(r.segments)-1].class != class {
@@ -93,7 +93,7 @@ func (r Round) allSegments() iter.Seq[segment] {
 func (r Round) HasSegments() bool { return len(r.segments) > 0 }
 
 // BytesWithReason returns the size of the segments whose verdicts have a reason.
-func (r Round) BytesWithReason(reason string) (bytes int64) {
+func (r Round) BytesWithReason(reason recovery.Reason) (bytes int64) {
 	for s := range r.allSegments() {
 		if s.verdict.Reason == reason {
 			bytes += s.bytes
@@ -189,7 +189,7 @@ func (t Task) verified(s segment) segment {
 		return s
 	}
 	class := *s.segmentClass
-	class.verdict = recovery.Verdict{Kind: recovery.Lost, Reason: string(finding.CopyDamaged), Explanation: "needed, but its copy failed verification"}
+	class.verdict = recovery.Verdict{Kind: recovery.Lost, Reason: recovery.Reason(finding.CopyDamaged), Explanation: "needed, but its copy failed verification"}
 	return segment{&class, s.rangeMember}
 }
 
@@ -228,7 +228,7 @@ func (t Task) newResults() results {
 		r.deletes[id] = record.NotDeleted
 	}
 	for s := range t.lastRound().allSegments() {
-		if s.state == recovery.Absent || record.IsReasonToNeedCopy(s.verdict.Reason) {
+		if s.state == recovery.Absent || record.IsReasonToNeedCopy(string(s.verdict.Reason)) {
 			r.needed[s.id()] = true
 		}
 	}

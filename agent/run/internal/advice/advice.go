@@ -79,7 +79,7 @@ func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Findi
 	}
 	for _, retained := range options.Retained {
 		reclaim.Retained = append(reclaim.Retained, record.RetainedGroup{
-			Reason: retained.Verdict.Reason, Explanation: retained.Verdict.Explanation, First: retained.First.String(), Last: retained.Last.String(),
+			Reason: string(retained.Verdict.Reason), Explanation: retained.Verdict.Explanation, First: retained.First.String(), Last: retained.Last.String(),
 			Segments: retained.Segments, Bytes: retained.Bytes,
 		})
 	}

@@ -253,7 +253,7 @@ func withoutDeferred(task Task, plan sdk.Plan, deferrals []deferral) sdk.Plan {
 			if !ok {
 				continue
 			}
-			verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(d.code), Explanation: d.explanation}
+			verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(d.code), Explanation: d.explanation}
 			if isCopied[s.ID] {
 				verdicts[i].Kind = recovery.Archive
 			}

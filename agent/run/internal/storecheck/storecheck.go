@@ -130,7 +130,7 @@ func (c Checker) RetainUncopied(plan *sdk.Plan) {
 		return
 	}
 	retained := make(map[recovery.SegmentID]bool)
-	waiting := recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: "waiting for a copy in store " + c.Task.Store}
+	waiting := recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(finding.NotSaved), Explanation: "waiting for a copy in store " + c.Task.Store}
 	for _, a := range plan.Actions {
 		if hasFailed && a.Kind == sdk.KindArchive {
 			retained[a.Segment] = true
@@ -144,7 +144,7 @@ func (c Checker) RetainUncopied(plan *sdk.Plan) {
 			}
 			if hasStore {
 				why := fmt.Sprintf("store %s is external: waiting for the site to save it", c.Task.Store)
-				return recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.NotSaved), Explanation: why}, true
+				return recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(finding.NotSaved), Explanation: why}, true
 			}
 			return noteVerdict(manager.Inventory, s)
 		})
@@ -178,7 +178,7 @@ func noteVerdict(inv recovery.Inventory, s recovery.Segment) (recovery.Verdict, 
 		if (required.Kind == recovery.DataBackup || required.Kind == recovery.Replay) && required.From <= s.To {
 			return recovery.Verdict{
 				Kind:        recovery.Keep,
-				Reason:      "needed-" + required.Kind.String(),
+				Reason:      required.Kind.Reason(),
 				Explanation: "needed by " + required.Source + ", and there is no store for a copy",
 			}, true
 		}
@@ -206,7 +206,7 @@ func retainSegments(manager *recovery.ManagerDecision, retained map[recovery.Seg
 				firstRetained = id
 			}
 		case manager.Inventory.Ordered && firstRetained.Name != "":
-			*v = recovery.Verdict{Kind: recovery.Defer, Reason: "behind", Explanation: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
+			*v = recovery.Verdict{Kind: recovery.Defer, Reason: recovery.ReasonBehind, Explanation: "waiting for " + firstRetained.String() + ": segments are deleted oldest first"}
 			retained[id] = true
 		}
 	}

@@ -41,12 +41,12 @@ func OperationFor(strategy recovery.Strategy) Operation {
 
 // Verdict reasons for data sets that no recovery needs but that must be kept.
 const (
-	ReasonNotCatalogued    = "not-catalogued"
-	ReasonTape             = "on-tape"
-	ReasonMigrated         = "migrated"
-	ReasonVolumesUnknown   = "volumes-unknown"
-	ReasonRetained         = "retained"
-	ReasonRetentionUnknown = "retention-unknown"
+	ReasonNotCatalogued    recovery.Reason = "not-catalogued"
+	ReasonTape             recovery.Reason = "on-tape"
+	ReasonMigrated         recovery.Reason = "migrated"
+	ReasonVolumesUnknown   recovery.Reason = "volumes-unknown"
+	ReasonRetained         recovery.Reason = "retained"
+	ReasonRetentionUnknown recovery.Reason = "retention-unknown"
 )
 
 // Decide assigns the verdict [recovery.Delete] to every data set that op may be applied
@@ -80,7 +80,7 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) r
 			switch {
 			case !verdict.Kind.Deletes():
 			case f.Logs[logIndex].unconfigured:
-				manager.Verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.MemberMismatch),
+				manager.Verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(finding.MemberMismatch),
 					Explanation: `not needed for recovery; its member is missing from "members"`}
 			case isSpare(manager.Verdicts, f.Logs[logIndex].DataSets[i].OtherCopy):
 				// An odd number of active logs can make the count end between the copies of an archive log.
@@ -105,7 +105,7 @@ func (f Facts) Decide(g *zos.Group, rule recovery.RetentionRule, op Operation) r
 
 // isSpare reports whether the rule's Margin or KeepNewest keeps data set i, which may be -1.
 func isSpare(verdicts []recovery.Verdict, i int) bool {
-	return i >= 0 && (verdicts[i].Reason == "margin" || verdicts[i].Reason == "keep-newest")
+	return i >= 0 && (verdicts[i].Reason == recovery.ReasonMargin || verdicts[i].Reason == recovery.ReasonKeepNewest)
 }
 
 // checkMaxPercent returns a finding if more than rule.MaxPercent of the data sets are eligible
@@ -167,7 +167,7 @@ func (d *DataSet) restrict(verdict recovery.Verdict, op Operation, now time.Time
 
 // storageRestriction explains why the data set's location rules out op. The
 // results are empty if it does not.
-func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
+func (d *DataSet) storageRestriction(op Operation) (reason recovery.Reason, detail string) {
 	switch {
 	case d.Entry == nil || d.Copy < 1: // Copy is 0 for the active logs and for a gap
 		return ReasonNotCatalogued, "it has no catalog entry"
@@ -185,7 +185,7 @@ func (d *DataSet) storageRestriction(op Operation) (reason, detail string) {
 // expirationRestriction explains why the expiration date of a data set rules out its
 // deletion; mqhk never overrides that date. The results are empty if deletion is allowed.
 // A data set can be deleted on the day it expires.
-func expirationRestriction(e idcams.Expiration, now time.Time) (reason, detail string) {
+func expirationRestriction(e idcams.Expiration, now time.Time) (reason recovery.Reason, detail string) {
 	year, month, day := now.Date()
 	switch {
 	case !e.Known:

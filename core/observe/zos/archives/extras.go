@@ -380,10 +380,10 @@ func (log *Log) UsualSize() int64 {
 
 // Verdict reasons for extras that must be kept; see also [recovery.ReasonKeptWithLog].
 const (
-	ReasonNewestBSDSCopy = "newest-bsds-copy"
-	ReasonOldestLogKept  = "oldest-log-kept"
-	ReasonOwnerUnknown   = "owner-unknown"
-	ReasonNotPermitted   = "not-permitted"
+	ReasonNewestBSDSCopy recovery.Reason = "newest-bsds-copy"
+	ReasonOldestLogKept  recovery.Reason = "oldest-log-kept"
+	ReasonOwnerUnknown   recovery.Reason = "owner-unknown"
+	ReasonNotPermitted   recovery.Reason = "not-permitted"
 )
 
 // decideExtras sets the verdicts of the extras from those of the log. now is the group's local time.
@@ -421,7 +421,7 @@ func (log *Log) decideExtras(manager recovery.ManagerDecision, rule recovery.Ret
 	}
 }
 
-func keep(reason, explanation string) recovery.Verdict {
+func keep(reason recovery.Reason, explanation string) recovery.Verdict {
 	return recovery.Verdict{Kind: recovery.Keep, Reason: reason, Explanation: explanation}
 }
 

@@ -12,7 +12,7 @@ import (
 const DeleteCopySetting = "delete_copy"
 
 // ReasonOtherCopy is the verdict reason of an unneeded data set in the log copy that a run leaves alone.
-const ReasonOtherCopy = "other-copy"
+const ReasonOtherCopy recovery.Reason = "other-copy"
 
 // LimitToOneRun changes a result of [Facts.Decide] so that only those data sets stay eligible that one
 // run removes: the oldest maxDeletes of each member (0 means all), in one log copy. deleteCopy is the value
@@ -70,7 +70,7 @@ func (log *Log) applyLimit(verdicts []recovery.Verdict, logCopy, limit int) (cou
 			}
 			count++
 			if limit > 0 && count > limit {
-				verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: string(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
+				verdicts[i] = recovery.Verdict{Kind: recovery.Defer, Reason: recovery.Reason(finding.LimitReached), Explanation: fmt.Sprintf("not among the oldest %d", limit)}
 			}
 		}
 	}

@@ -135,10 +135,13 @@ func (p *planner) newAction(logIndex, i, number int) sdk.Action {
 }
 
 // reasonMigrate is the verdict reason that the plugin adds to those of package archives.
-const reasonMigrate = "moved-not-deleted"
+const reasonMigrate recovery.Reason = "moved-not-deleted"
 
 // keepReasons describes why unneeded data sets are kept, in report order.
-var keepReasons = []struct{ reason, text string }{
+var keepReasons = []struct {
+	reason recovery.Reason
+	text   string
+}{
 	{archives.ReasonTape, "are on tape and left to the tape management system"},
 	{archives.ReasonRetained, "are still under retention (RETPD, EXPDT)"},
 	{archives.ReasonRetentionUnknown, "may be under retention (their expiration dates could not be checked)"},
@@ -151,8 +154,8 @@ var keepReasons = []struct{ reason, text string }{
 // keptFindings counts, by reason, the data sets that are kept although recovery does not
 // need them.
 func (p *planner) keptFindings() []finding.Finding {
-	count := map[string]int{}
-	bytes := map[string]int64{}
+	count := map[recovery.Reason]int{}
+	bytes := map[recovery.Reason]int64{}
 	for logIndex := range p.decision.Managers {
 		m := &p.decision.Managers[logIndex]
 		for i, verdict := range m.Verdicts {

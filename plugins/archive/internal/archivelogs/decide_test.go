@@ -35,7 +35,7 @@ func TestDeletesOneCopyPerRun(t *testing.T) {
 	if v := verdictOf(t, plan, 1, 1); v.Kind != recovery.Keep || v.Reason != archives.ReasonOtherCopy {
 		t.Errorf("unneeded log of the other copy: %+v", v)
 	}
-	if v := verdictOf(t, plan, 1, 24); v.Kind != recovery.Keep || !strings.HasPrefix(v.Reason, "needed-") {
+	if v := verdictOf(t, plan, 1, 24); v.Kind != recovery.Keep || !strings.HasPrefix(string(v.Reason), "needed-") {
 		t.Errorf("newest log: %+v", v)
 	}
 	deleted := map[string]bool{}
@@ -66,7 +66,7 @@ func TestCatalogEntryDecidesVerdict(t *testing.T) {
 		// fastStartup selects that strategy, which migrates instead of deleting.
 		fastStartup bool
 		kind        recovery.VerdictKind
-		reason      string
+		reason      recovery.Reason
 		// substring of the verdict's explanation
 		why string
 	}{
@@ -171,7 +171,7 @@ func TestLimits(t *testing.T) {
 	if got := plantest.ArchiveLogs(plan); got != "2:2 2:3" || plantest.Severity(plan, finding.LimitReached) == "" {
 		t.Errorf("max_deletes: actions %s, findings %v", got, plan.Decision.Findings)
 	}
-	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.Defer || v.Reason != string(finding.LimitReached) {
+	if v := verdictOf(t, plan, 2, 4); v.Kind != recovery.Defer || v.Reason != recovery.Reason(finding.LimitReached) {
 		t.Errorf("verdict beyond max_deletes: %+v", v)
 	}
 	request.Retention.MaxDeletes, request.Retention.MaxPercent = 0, 20

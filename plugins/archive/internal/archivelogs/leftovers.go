@@ -83,7 +83,7 @@ func describeUnlisted(log *archives.Log, names []string) string {
 }
 
 // permanentReasons has the remedy for each reason to keep a data set that no later run ends.
-var permanentReasons = map[string]string{
+var permanentReasons = map[recovery.Reason]string{
 	archives.ReasonVolumesUnknown:   "Delete them yourself. Please attach their LISTCAT output to a bug report, because mqhk does not understand its volumes.",
 	archives.ReasonRetentionUnknown: "Check that the target has the right time zone and that LISTCAT shows their EXPIRATION, or delete them yourself.",
 	archives.ReasonRetained:         "Give them an expiration date with the IDCAMS command ALTER, or delete them yourself.",
@@ -115,7 +115,7 @@ func (p *planner) notRemovedFindings() []finding.Finding {
 				staying = append(staying, i)
 			}
 		}
-		for _, alike := range repeat.Group(staying, func(i int) string { return verdicts[i].Reason }) {
+		for _, alike := range repeat.Group(staying, func(i int) recovery.Reason { return verdicts[i].Reason }) {
 			if verdicts[alike[0]].Reason == archives.ReasonNotPermitted && p.areFewSecondCopies(log, alike) {
 				continue
 			}
