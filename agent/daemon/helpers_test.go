@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -42,10 +43,16 @@ func nightlyTasks(t *testing.T, schedule string, targets ...mq.Target) []Task {
 	return nightlyTasksOf(t, "journal", schedule, targets...)
 }
 
-func nightlyTasksOf(t *testing.T, plugin, schedule string, targets ...mq.Target) []Task {
+var modeArgument = regexp.MustCompile(`mode = "\w+"`)
+
+// nightlyTasksOf returns the task of a policy. settings are those of its schedule, and may include its mode.
+func nightlyTasksOf(t *testing.T, plugin, settings string, targets ...mq.Target) []Task {
 	t.Helper()
+	mode := modeArgument.FindString(settings)
+	schedule := strings.Replace(settings, mode, "", 1)
 	file := filepath.Join(t.TempDir(), "nightly.hcl")
 	text := `policy "nightly" {
+  ` + mode + `
   task "` + plugin + `" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"

@@ -36,8 +36,8 @@ const sitePolicies = `policy "site" {
   schedule {
     cron     = "0 2 * * *"
     timezone = "Europe/Berlin"
-    mode     = "apply"
   }
+  mode = "apply"
   task "journal" "all" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
