@@ -3,7 +3,6 @@ package ledger
 import (
 	"context"
 	"database/sql"
-	"errors"
 	"fmt"
 	"strings"
 
@@ -156,21 +155,32 @@ func (m *migrator) copyTable(table string, source *dialect) error {
 	if err := m.history.QueryRowContext(m.ctx, source.hasTable, table).Scan(&exists); err != nil || !exists {
 		return err
 	}
-	var columns []string
-	scan := func(rows *sql.Rows) (values []any, err error) {
-		if columns == nil {
-			columns, err = rows.Columns()
-		}
-		values = make([]any, len(columns))
-		pointers := make([]any, len(columns))
-		for i := range values {
-			pointers[i] = &values[i]
-		}
-		return values, errors.Join(err, rows.Scan(pointers...))
-	}
-	all, err := queryAll(m.ctx, m.history, scan, "SELECT * FROM "+table)
+	rows, err := m.history.QueryContext(m.ctx, "SELECT * FROM "+table)
 	if err != nil {
 		return err
 	}
-	return m.insertAll("INSERT INTO "+table+" ("+strings.Join(columns, ", ")+") VALUES %s", all)
+	defer rows.Close()
+	columns, err := rows.Columns()
+	if err != nil {
+		return err
+	}
+	insert, err := m.tx.PrepareContext(m.ctx, fmt.Sprintf("INSERT INTO %s (%s) VALUES (?%s)", table, strings.Join(columns, ", "), strings.Repeat(", ?", len(columns)-1)))
+	if err != nil {
+		return err
+	}
+	defer insert.Close()
+	values := make([]any, len(columns))
+	pointers := make([]any, len(columns))
+	for i := range values {
+		pointers[i] = &values[i]
+	}
+	for rows.Next() {
+		if err := rows.Scan(pointers...); err != nil {
+			return err
+		}
+		if _, err := insert.ExecContext(m.ctx, values...); err != nil {
+			return err
+		}
+	}
+	return rows.Err()
 }
