@@ -86,14 +86,15 @@ func (c *loadedConfig) watched() []mq.Target {
 }
 
 // With sets up the daemon for the selected policies and passes it to serve. The ledger
-// stays open until serve returns. An invalid configuration is not an error; see [Daemon.ConfigError].
+// stays open until serve returns. Neither an invalid configuration nor a ledger that cannot be migrated
+// is an error, because the daemon must report them; see [Daemon.ConfigError].
 func With(ctx context.Context, s *service.Service, selection service.Selection, serve func(*Daemon) error) error {
 	d := newDaemon(s, selection)
 	defer d.closeLedgers()
 	loaded, err := d.load(ctx)
 	if err == nil {
 		err = d.start(ctx, loaded)
-		if err != nil && !loaded.HasMalformedLedgerURL() {
+		if err != nil && !loaded.HasMalformedLedgerURL() && !isUnwritableLedger(err) {
 			return err
 		}
 	}
@@ -101,7 +102,7 @@ func With(ctx context.Context, s *service.Service, selection service.Selection, 
 		if err := s.CheckAgentCommand(selection, err); err != nil {
 			return err
 		}
-		s.Log.Error(invalidMessage, "err", err)
+		d.logNoWork(err)
 		d.use(d.loadPartial(ctx, err))
 	}
 	return service.ClassifyLedgerError(serve(d))

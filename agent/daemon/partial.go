@@ -2,11 +2,27 @@ package daemon
 
 import (
 	"context"
+	"errors"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/service"
 )
+
+// isUnwritableLedger reports whether a daemon with valid files cannot open its ledger, because the
+// migration or the disk does not allow it. It then waits as for a correction of the files.
+func isUnwritableLedger(err error) bool {
+	return errors.Is(err, ledger.ErrNotMigrated) || errors.Is(err, ledger.ErrFull)
+}
+
+// logNoWork says why the daemon has only a partial configuration.
+func (d *Daemon) logNoWork(err error) {
+	if isUnwritableLedger(err) {
+		d.service.Log.Error("the ledger cannot be written; no task runs until it can", "err", err)
+		return
+	}
+	d.service.Log.Error("the configuration is invalid; no task runs until it is corrected", "err", err)
+}
 
 // loadPartial returns what takes the place of the previous configuration, as long as the daemon has
 // had no valid one. It has no tasks. d.reloadMu must be held, unless the daemon is being set up.

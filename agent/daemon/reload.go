@@ -36,9 +36,6 @@ const (
 	reloadRetryInterval = time.Minute
 )
 
-// invalidMessage is logged while the daemon has had no valid configuration.
-const invalidMessage = "the configuration is invalid; no task runs until it is corrected"
-
 // fingerprint changes with the configuration files, and with the files that they name.
 type fingerprint struct{ files, inputs string }
 
@@ -152,7 +149,7 @@ func (d *Daemon) reload(ctx context.Context, reportSameError bool) {
 			d.replace(nil, loaded.watched())
 		}
 		if !isRepeated {
-			d.service.Log.Error(invalidMessage, "err", err)
+			d.logNoWork(err)
 		}
 	case isRepeated:
 		return

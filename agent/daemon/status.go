@@ -24,7 +24,7 @@ import (
 )
 
 // ErrNoLedger means that the daemon has only a partial configuration, and no ledger.
-var ErrNoLedger = errors.New("the agent cannot open its ledger until the configuration is corrected")
+var ErrNoLedger = errors.New("the agent cannot open its ledger; its status says why")
 
 // Status is like [fleet.Fleet.Status]. It adds what the ledger cannot show: that this agent
 // is unable to write to it, and an invalid configuration that no heartbeat has recorded.
@@ -41,7 +41,9 @@ func (d *Daemon) Status(ctx context.Context) fleet.Status {
 		status.Err = ErrNoLedger
 	}
 	isListed := slices.ContainsFunc(status.Findings, func(f fleet.Finding) bool { return f.Code == finding.ConfigInvalid && f.Object == self.Host })
-	if self.ConfigError != "" && !isListed {
+	if err := d.ConfigError(); isUnwritableLedger(err) {
+		status.Add(fleet.LedgerFinding(err))
+	} else if self.ConfigError != "" && !isListed {
 		status.Add(fleet.ConfigFinding(self))
 	}
 	if err := d.heartbeat.outage.Load(); err != nil && status.Err == nil {

@@ -1,7 +1,6 @@
 package ledger
 
 import (
-	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -222,11 +221,11 @@ func (t *auditTrail) addIntent(r row) error {
 }
 
 func (t *auditTrail) addOutcomes(r row) error {
-	var body outcomeBody
-	if err := json.Unmarshal(r.Body, &body); err != nil {
+	outcomes, err := decodeOutcomes(r.Body)
+	if err != nil {
 		return err
 	}
-	for _, o := range body.Outcomes {
+	for _, o := range outcomes {
 		a, ok := t.open[o.Intent]
 		if !ok {
 			continue
@@ -236,9 +235,7 @@ func (t *auditTrail) addOutcomes(r row) error {
 		if a.Kind == sdk.KindArchive && o.Store != "" {
 			t.archived[segmentKey{a.target, a.Segment, a.Fingerprint}] = o.Store
 		}
-		if a.Kind == sdk.KindSaveDocument && a.saved.Store == "" && o.Store != "" { // no row names the version
-			a.saved = SavedDocument{Store: o.Store, Version: a.Object}
-		}
+		completeOldSave(a, o)
 		if isFinal(o.State) {
 			delete(t.open, o.Intent)
 		}
@@ -257,7 +254,7 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 			common.Time = started.UTC()
 			list = append(list, prunedCopies(common, task)...)
 		}
-		sizes := segmentSizes(task)
+		completeOldDeletes(t.byRun[run.ID], task)
 		for _, a := range t.byRun[run.ID] {
 			if a.target != task.Name || a.task != task.Policy+"/"+task.Task {
 				continue
@@ -266,7 +263,7 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 			common.Reason = a.Reason
 			switch a.Kind {
 			case sdk.KindDelete:
-				list = append(list, deletedSegment(common, a, sizes[a.Segment])...)
+				list = append(list, deletedSegment(common, a)...)
 			case sdk.KindDeleteFile:
 				list = append(list, deletedFiles(common, a, task)...)
 			default:
@@ -277,15 +274,6 @@ func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
 	return list
 }
 
-// segmentSizes returns the sizes in a record, for the intents that lack them.
-func segmentSizes(task record.Target) map[recovery.SegmentID]int64 {
-	sizes := make(map[recovery.SegmentID]int64, len(task.Segments))
-	for _, s := range task.Segments {
-		sizes[recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}] = s.Bytes
-	}
-	return sizes
-}
-
 // knownSize returns nil for 0, because no segment or copy is empty.
 func knownSize(bytes int64) *int64 {
 	if bytes == 0 {
@@ -294,7 +282,7 @@ func knownSize(bytes int64) *int64 {
 	return &bytes
 }
 
-func deletedSegment(d Deletion, a *intendedAction, sizeInRecord int64) []Deletion {
+func deletedSegment(d Deletion, a *intendedAction) []Deletion {
 	if !isFinal(a.state) {
 		d.Outcome = sdk.Unknown
 	} else if a.state != sdk.Done {
@@ -305,7 +293,7 @@ func deletedSegment(d Deletion, a *intendedAction, sizeInRecord int64) []Deletio
 	}
 	d.Kind = DeletedSegment
 	d.Object = a.Segment.String()
-	d.Bytes = knownSize(cmp.Or(a.details.Bytes, sizeInRecord))
+	d.Bytes = knownSize(a.details.Bytes)
 	if a.details.Store != "" {
 		d.CopyStore = a.details.Store
 		d.CopyName = a.Segment.String()

@@ -88,7 +88,8 @@ func (lease *Lease) Check(ctx context.Context) error {
 
 // CheckQuickly is like Check, for a step that is repeated thousands of times. It does not
 // query an SQLite ledger: there all processes use this host's clock, so a lease cannot be
-// taken over before it has expired for its holder.
+// taken over before it has expired for its holder. Only a migration ends it earlier, which the
+// holder then notices at its next intent or renewal.
 func (lease *Lease) CheckQuickly(ctx context.Context) error {
 	if !lease.ledger.shared && lease.Remaining() > 0 {
 		return lease.ledger.CheckFile()

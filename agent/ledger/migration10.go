@@ -93,7 +93,7 @@ func addChecksumsOfOutcomes(m *migrator) error {
 				return err
 			}
 		}
-		action := intent.Actions[0]
+		action := intent.Actions[0] // an archive action has an intent of its own
 		c.Incarnation = lineages[key]
 		c.Library = action.Segment.Library
 		c.Segment = action.Segment.Name
@@ -211,6 +211,7 @@ func addWatchesOfRuns(m *migrator) error {
 // convertUnneededSegments makes backup points of the times at which 0.1.0 and 0.2.0 first saw that no
 // recovery needed a segment. The recovery points were after that segment then, so it is safe to keep
 // the log from there. Without them, a recovery window would begin again, and keep the log twice as long.
+// For a transcript, agentstate.Observation.AddTo does the same.
 func convertUnneededSegments(m *migrator) error {
 	byTarget := map[string][]recovery.BackupPoint{}
 	err := forEachRow(m.ctx, m.tx, func(rows *sql.Rows) error {

@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"strings"
 
@@ -17,7 +18,8 @@ type migration struct {
 
 // migrations lists every change since [sqlite.FirstVersion], oldest first. Each change of the tables, or of
 // the meaning of a record, needs a new entry, so that an older mqhk refuses the ledger. Never change or
-// remove an entry: sites have run it.
+// remove an entry: sites have run it. If you change a type that a migration reads or writes, first give
+// that migration its own copy of the type.
 func migrations() []migration {
 	return []migration{
 		{10, migrateTo10},
@@ -54,7 +56,7 @@ func (m *migrator) run(from, to int) error {
 			continue
 		}
 		if err := step.apply(m); err != nil {
-			return fmt.Errorf("migrating it to version %d: %w", step.version, sqlite.Classify(err))
+			return fmt.Errorf("version %d: %w", step.version, sqlite.Classify(err))
 		}
 	}
 	return nil
@@ -70,46 +72,72 @@ func (m *migrator) execAll(statements ...string) error {
 	return nil
 }
 
-// migrate brings the ledger to the newest version in one transaction. After an error, the ledger is
-// as it was.
+// ErrNotMigrated is wrapped by the error of a migration that could not be written. The ledger can still be read.
+var ErrNotMigrated = errors.New("its migration has failed")
+
+// migrate brings the ledger to the newest version in one transaction.
 func (l *Ledger) migrate(ctx context.Context) error {
 	l.version = newestVersion()
 	version, err := l.dialect.readVersion(ctx, l.db)
 	if err != nil || version == newestVersion() {
 		return err
 	}
+	if err := l.writeMigration(ctx); err != nil {
+		return fmt.Errorf("%w: %w", ErrNotMigrated, sqlite.Classify(err))
+	}
+	return nil
+}
+
+func (l *Ledger) writeMigration(ctx context.Context) error {
 	tx, err := l.db.BeginTx(ctx, nil)
 	if err != nil {
-		return fmt.Errorf("starting its migration: %w", sqlite.Classify(err))
+		return err
 	}
 	defer rollback(tx)
-	version, err = l.dialect.readVersion(ctx, tx) // another process may have had the lock first
+	version, err := l.dialect.readVersion(ctx, tx) // another process may have had the lock first
 	if err != nil || version == newestVersion() {
 		return err
 	}
 	m := &migrator{writeTx: writeTx{ctx: ctx, tx: tx}, dialect: l.dialect, history: tx}
+	if l.shared { // a migration may read the whole audit log
+		if err := m.execAll("SET LOCAL statement_timeout = 0"); err != nil {
+			return err
+		}
+	}
 	if err := m.run(version, newestVersion()); err != nil {
 		return err
 	}
 	// A run of an older mqhk stops when it sees another epoch. Its lease stays taken until it expires,
-	// so that no new run begins beside its last action.
+	// so that no new run begins beside its last actions.
 	err = m.execAll("UPDATE lease SET epoch = epoch + 1 WHERE holder <> ''", fmt.Sprintf(l.dialect.setVersion, newestVersion()))
+	if err != nil {
+		return err
+	}
 	if l.beforeMigrationCommit != nil {
 		l.beforeMigrationCommit()
 	}
-	if err == nil {
-		err = tx.Commit()
-	}
-	if err != nil {
-		return fmt.Errorf("finishing its migration: %w", sqlite.Classify(err))
-	}
-	return nil
+	return tx.Commit()
 }
 
 // migrateInMemory lets a reader see a ledger of an earlier version as if it had been migrated. It copies
 // the [stateTables] to memory, and migrates them there. So a command that only reads changes nothing,
 // and works on a full disk.
 func (l *Ledger) migrateInMemory(ctx context.Context) error {
+	err := l.copyAndMigrate(ctx)
+	if err == nil || l.state.DB == l.db {
+		return err
+	}
+	// In PostgreSQL, another process's migration can remove a table from the snapshot.
+	if version, _ := l.dialect.readVersion(ctx, l.db); version != newestVersion() {
+		return err
+	}
+	memory := l.state
+	l.state = database{l.db, l.dialect}
+	l.version = newestVersion()
+	return memory.Close()
+}
+
+func (l *Ledger) copyAndMigrate(ctx context.Context) error {
 	snapshot, err := l.db.BeginTx(ctx, &sql.TxOptions{ReadOnly: true})
 	if err != nil {
 		return sqlite.Classify(err)
@@ -144,7 +172,7 @@ func (l *Ledger) migrateInMemory(ctx context.Context) error {
 		}
 	}
 	if err := m.run(version, newestVersion()); err != nil {
-		return err
+		return fmt.Errorf("converting it to %w", err)
 	}
 	return tx.Commit()
 }

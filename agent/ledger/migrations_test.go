@@ -168,6 +168,32 @@ func TestConcurrentMigration(t *testing.T) {
 	}
 }
 
+// In PostgreSQL, a reader waits for a table that the migration is removing.
+func TestReaderDuringMigration(t *testing.T) {
+	old, dir := oldLedger(t)
+	if !old.shared {
+		t.Skip("in SQLite, a snapshot keeps its tables")
+	}
+	options := backendOptions(t, dir, Options{})
+	read := make(chan error, 1)
+	migrating := options
+	migrating.beforeMigrationCommit = func() {
+		go func() {
+			l, err := OpenReadOnly(t.Context(), dir, options)
+			if err == nil {
+				err = errors.Join(errorOf(l.Watches(t.Context())), l.Close())
+			}
+			read <- err
+		}()
+		testrun.Until(t, "the reader waits", func() bool {
+			return len(queryStrings(t, old, "SELECT mode FROM pg_locks WHERE NOT granted AND relation = 'unneeded_segment'::regclass")) > 0
+		})
+	}
+	l, err := Open(t.Context(), dir, migrating)
+	must(t, err)
+	must(t, errors.Join(testrun.Receive(t, read), l.Close()))
+}
+
 // The disk is full at each page that the migration adds.
 func TestMigrationOnFullDisk(t *testing.T) {
 	sqliteOnly(t)
@@ -355,9 +381,23 @@ func TestVerifyRunThatOlderRulesHaveJudged(t *testing.T) {
 	rec := testRecord("1", firstNight)
 	rec.Targets[0].Actions[0].Outcome = sdk.Skipped
 	rec.Targets[0].Findings = []finding.Finding{{Code: finding.DeletionRefused, Severity: finding.Warning}}
+	run, targets, err := indexRowsOf(rec)
+	must(t, err)
+	text, err := json.Marshal(rec)
+	must(t, err)
+	body, err := compress(text)
+	must(t, err)
+	run.beginSeq = addOldRow(t, old, row{Kind: kindBegin, Run: run.id}, string(body))
+	run.finishSeq = addOldRow(t, old, row{Kind: kindFinish, Run: run.id, RefSeq: run.beginSeq}, string(body))
+	targets[0].succeeded = false
+	must(t, old.update(t.Context(), "indexing", func(w *writeTx) error { return w.indexRun(run, targets) }))
+	readAndMigrate(t, dir, func(l *Ledger) { must(t, errorOf(l.Verify(t.Context()))) })
+
+	// For a run of this version, the same entry is a modification.
+	rec.Run.ID = "2"
 	addRun(t, old, rec)
 	mustExec(t, old, "UPDATE run_target SET succeeded = ?", false)
-	readAndMigrate(t, dir, func(l *Ledger) { must(t, errorOf(l.Verify(t.Context()))) })
+	wantError(t, errorOf(old.Verify(t.Context())), "the index entry of run 2 does not match")
 }
 
 // Only a record without the version of its ledger is converted.

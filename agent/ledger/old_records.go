@@ -168,6 +168,32 @@ func mayHaveOldEvidence(body []byte) bool {
 	return bytes.Contains(body, []byte(`"store":`)) && !bytes.Contains(body, []byte(`"sha256":`))
 }
 
+// completeOldSave says where a save-document action of 0.1.0 has put its files. No row names the version.
+func completeOldSave(a *intendedAction, o outcome) {
+	if a.Kind == sdk.KindSaveDocument && a.saved.Store == "" && o.Store != "" {
+		a.saved = SavedDocument{Store: o.Store, Version: a.Object}
+	}
+}
+
+// completeOldDeletes takes the sizes that the intents of 0.1.0 lack from the record of their task.
+func completeOldDeletes(actions []*intendedAction, task record.Target) {
+	lacksSize := func(a *intendedAction) bool {
+		return a.Kind == sdk.KindDelete && a.details.Bytes == 0 && a.target == task.Name
+	}
+	if !slices.ContainsFunc(actions, lacksSize) {
+		return
+	}
+	sizes := make(map[recovery.SegmentID]int64, len(task.Segments))
+	for _, s := range task.Segments {
+		sizes[recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}] = s.Bytes
+	}
+	for _, a := range actions {
+		if lacksSize(a) {
+			a.details.Bytes = sizes[a.Segment]
+		}
+	}
+}
+
 // convertAlarm removes the arguments that 0.1.0 and 0.2.0 have added to the command of an alarm.
 func convertAlarm(a *Alarm) {
 	commands := []string{PruneCommand, RestoreCommand}

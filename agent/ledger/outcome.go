@@ -38,14 +38,22 @@ func scanOutcomes(rows *sql.Rows) (row, []outcome, error) {
 	if err != nil {
 		return row{}, nil, err
 	}
-	var body outcomeBody
-	if err := json.Unmarshal(r.Body, &body); err != nil {
+	outcomes, err := decodeOutcomes(r.Body)
+	if err != nil {
 		return row{}, nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
+	}
+	return r, outcomes, nil
+}
+
+func decodeOutcomes(text []byte) ([]outcome, error) {
+	var body outcomeBody
+	if err := json.Unmarshal(text, &body); err != nil {
+		return nil, err
 	}
 	for i := range body.Outcomes {
 		convertOutcome(&body.Outcomes[i])
 	}
-	return r, body.Outcomes, nil
+	return body.Outcomes, nil
 }
 
 // isFinal reports whether state is a final outcome, which closes an intent. Retry is

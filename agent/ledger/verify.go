@@ -240,6 +240,7 @@ type indexBuilder struct {
 	runs    map[string]uint64
 	seed    maphash.Seed
 	intents map[int64]intentRow // open intents by ID
+	isOlder map[string]bool     // by run ID: its record is from an earlier version of the ledger
 }
 
 // positionedTarget is a row of run_target with its column "position".
@@ -250,13 +251,15 @@ type positionedTarget struct {
 }
 
 func newIndexBuilder() *indexBuilder {
-	return &indexBuilder{map[string]uint64{}, maphash.MakeSeed(), map[int64]intentRow{}}
+	return &indexBuilder{map[string]uint64{}, maphash.MakeSeed(), map[int64]intentRow{}, map[string]bool{}}
 }
 
-// hashTarget leaves out the column "succeeded". It is not a fact of the record, but a judgement by
-// the rules of the mqhk that made the run, and only the daily summary counts it.
-func (b *indexBuilder) hashTarget(t positionedTarget) uint64 {
-	t.succeeded = false
+// hashTarget leaves out the column "succeeded" of an older run. It is not a fact of the record, but a
+// judgement by the rules of the mqhk that made the run.
+func (b *indexBuilder) hashTarget(run string, t positionedTarget) uint64 {
+	if b.isOlder[run] {
+		t.succeeded = false
+	}
 	return maphash.Comparable(b.seed, t)
 }
 
@@ -279,9 +282,12 @@ func (b *indexBuilder) add(r row) error {
 			run.beginSeq = r.RefSeq
 			run.finishSeq = r.Seq
 		}
+		if stored.LedgerVersion < newestVersion() {
+			b.isOlder[run.id] = true
+		}
 		sum := maphash.Comparable(b.seed, run)
 		for position, target := range targets {
-			sum += b.hashTarget(positionedTarget{target, position, run.beginSeq})
+			sum += b.hashTarget(run.id, positionedTarget{target, position, run.beginSeq})
 		}
 		b.runs[run.id] = sum
 	case kindIntent:
@@ -358,7 +364,7 @@ func (b *indexBuilder) subtractStoredRuns(ctx context.Context, q querier) error 
 		var id string
 		var target positionedTarget
 		err := target.scan(rows, &id, &target.position, &target.beginSeq)
-		b.runs[id] -= b.hashTarget(target)
+		b.runs[id] -= b.hashTarget(id, target)
 		return err
 	}, "SELECT "+targetColumns+", t.run, t.position, t.begin_seq FROM run_target t")
 }

@@ -104,8 +104,8 @@ func (c *channel) useLedger(ctx context.Context, use func(context.Context, *ledg
 	return err == nil
 }
 
-// followLedger changes to the daemon's present ledger. That ledger must learn that config-invalid
-// was sent, or its end would not be.
+// followLedger changes to the daemon's present ledger. That ledger must learn of the alarms
+// that were sent without it, or their end would not be sent.
 func (c *channel) followLedger() {
 	present := c.daemon.Ledger()
 	if present == c.ledger {
@@ -113,7 +113,7 @@ func (c *channel) followLedger() {
 	}
 	c.ledger = present
 	for key, n := range c.sent {
-		if key.Code == string(finding.ConfigInvalid) {
+		if slices.Contains([]finding.Code{finding.ConfigInvalid, finding.LedgerBroken, finding.LedgerUnavailable}, finding.Code(key.Code)) {
 			c.unsaved[key] = n
 		}
 	}

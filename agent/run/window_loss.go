@@ -58,5 +58,5 @@ func (r *runner) adviseGivingUp(f finding.Finding, window time.Duration, now tim
 	if r.Editor.HasOtherHosts {
 		f = f.AddToRemedy("Make each edit and each run on all hosts of {target} before you go on.")
 	}
-	return f.WithEdit(finding.Set("recovery_window", window.Truncate(shortestWindow)).Temporary("After the run with this edit, whatever it reports"))
+	return f.WithEdit(finding.Set(recovery.SettingWindow, window.Truncate(shortestWindow)).Temporary("After the run with this edit, whatever it reports"))
 }

@@ -159,7 +159,7 @@ func (inv Inventory) UsableWith(restored []SegmentID) time.Time {
 // windowObstacle says why no window can hold on this log, and what would change that. why is
 // empty if one can.
 func (inv Inventory) windowObstacle(rule RetentionRule) (why, remedy string, edit finding.Edit) {
-	noWindow := finding.Set("recovery_window", time.Duration(0))
+	noWindow := finding.Set(SettingWindow, time.Duration(0))
 	switch {
 	case inv.IsCircular():
 		return "the log is circular, so no backup can be rolled forward",

@@ -2,6 +2,7 @@ package alarms
 
 import (
 	"bytes"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -18,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -166,6 +168,48 @@ func testInvalidStart(t *testing.T, invalid invalidFiles) {
 	}
 	expectPage("/readyz", http.StatusOK, "ok")
 	expectPage("/targets/ORDERS", http.StatusOK, "case 4711")
+	agent.Stop(t)
+}
+
+// An agent whose migration fails raises the alarm, and begins its work when the ledger can be written.
+func TestAgentStartsWithoutMigration(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	s := &harness.Site{T: t, Home: harness.NewAgentDir(t)}
+	messages := make(chan string, 10)
+	server := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
+		var m notify.Message
+		s.Must(json.NewDecoder(r.Body).Decode(&m))
+		messages <- m.Text
+	}))
+	defer server.Close()
+	harness.WriteFile(t, s.Path("mqhk.d", "notify.hcl"), fmt.Sprintf("notify \"chat\" {\nkind = \"webhook\"\nurl = %q\n}\n", server.URL))
+	s.Run("hold", "ORDERS", "--reason", "case 4711")
+	db, err := sql.Open(sqlitedriver.Name, s.Path("state", service.LedgerDirName, ledger.FileName))
+	s.Must(err)
+	defer db.Close()
+	var version int
+	s.Must(db.QueryRowContext(t.Context(), "PRAGMA user_version").Scan(&version))
+	setVersion := func(version int) {
+		_, err := db.ExecContext(t.Context(), fmt.Sprint("PRAGMA user_version = ", version))
+		s.Must(err)
+	}
+
+	setVersion(9) // migration 10 then fails, because its column exists
+	agent := s.StartAgent()
+	agent.WaitForLog(t, "the ledger cannot be written; no task runs until it can")
+	if alarm := testrun.Receive(t, messages); !strings.Contains(alarm, "CRITICAL: ledger-broken") || !strings.Contains(alarm, "its migration has failed") {
+		t.Errorf("got the alarm:\n%s", alarm)
+	}
+	setVersion(version)
+	s.Must(agent.Process.Signal(syscall.SIGHUP))
+	agent.WaitForLog(t, "run completed")
+	for end := ""; !strings.Contains(end, "ledger-broken"); {
+		end = testrun.Receive(t, messages)
+		if strings.Contains(end, "CRITICAL: ledger-broken") {
+			t.Errorf("the alarm was repeated:\n%s", end)
+		}
+	}
 	agent.Stop(t)
 }
 

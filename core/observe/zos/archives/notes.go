@@ -278,5 +278,5 @@ func (b *builder) holdAllForNote(n agentstate.Note, detail string) {
 func withNoteBackupRemedy(f finding.Finding) finding.Finding {
 	f = f.WithRemedy("Make the job that copies the page sets run mqhk note pageset-backup first. Or set a recovery window with the edit below. " +
 		"It gives up the backups that are older than 35 days, so write a time that is longer than the age of your oldest page set backup. See docs/guides/backups.md.")
-	return f.WithEdit(finding.Set("recovery_window", "35d"))
+	return f.WithEdit(finding.Set(recovery.SettingWindow, "35d"))
 }

@@ -38,7 +38,7 @@ func (p *planner) offloadFindings(log *archives.Log) []finding.Finding {
 		return []finding.Finding{f.About(object).WithRemedy(offload + "end the notes and holds.")}
 	}
 	f = f.About(object).WithRemedy(offload + "make the edit below, and end the notes and holds. That gives up the page set backups of all its members.")
-	return []finding.Finding{f.WithEdit(finding.Set("recovery_window", "0s"))}
+	return []finding.Finding{f.WithEdit(finding.Set(recovery.SettingWindow, "0s"))}
 }
 
 // reusesActiveLogsWithin reports whether all active logs of a member were begun within the given time.

@@ -75,7 +75,7 @@ func (p *planner) windowFindings() []finding.Finding {
 	f = f.About(finding.RecoveryWindow).WithRemedy("%s", strings.TrimSpace(remedy))
 	if longest >= day {
 		f = f.AddToRemedy(fmt.Sprintf("Or, if you rely on no page set backup that is older than %s, make the edit below. It gives up the older backups.", humanize.Duration(longest)))
-		f = f.WithEdit(finding.Set("recovery_window", longest))
+		f = f.WithEdit(finding.Set(recovery.SettingWindow, longest))
 	}
 	return []finding.Finding{f}
 }
