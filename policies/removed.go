@@ -107,8 +107,8 @@ func hasMinAge(task *block) bool { return task != nil && task.has("min_age") }
 // blocks give that task.
 func (r *reader) explainMinAgesOfTask(p Policy, b *block) {
 	general := r.readOldTask(p, p.written, b.labels)
-	generalMove := r.describeMove(general)
-	moves := []string{generalMove}
+	generalEffect := r.describeEffect(general)
+	effects := []string{generalEffect}
 	var steps []string
 
 	for _, target := range p.written.all("target") {
@@ -121,7 +121,7 @@ func (r *reader) explainMinAgesOfTask(p Policy, b *block) {
 			inherited = durationOf(general.longest())
 		}
 		if hasMinAge(own) {
-			r.rewordMinAge(t.minAge, t.replacement(own, inherited), r.describeMove(t))
+			r.rewordMinAge(t.minAge, t.replacement(own, inherited), r.describeEffect(t))
 			continue
 		}
 		if !r.mayKeepLogOf(t, target.labels[0]) {
@@ -131,13 +131,13 @@ func (r *reader) explainMinAgesOfTask(p Policy, b *block) {
 		if durationOf(t.minAge) > inherited {
 			steps = append(steps, r.lengthenWindow(p, target, own, t))
 		}
-		if move := r.describeMove(t); move != "" && move != generalMove {
-			moves = append(moves, "on "+target.labels[0]+", "+move)
+		if effect := r.describeEffect(t); effect != "" && effect != generalEffect {
+			effects = append(effects, "on "+target.labels[0]+", "+effect)
 		}
 	}
 	if hasMinAge(b) {
 		steps = slices.Insert(steps, 0, general.replacement(b, durationOf(general.window)))
-		r.rewordMinAge(general.minAge, strings.Join(steps, "; "), moves...)
+		r.rewordMinAge(general.minAge, strings.Join(steps, "; "), effects...)
 	}
 }
 
@@ -189,6 +189,16 @@ func (r *reader) lengthenWindow(p Policy, target, own *block, t oldTask) string 
 	}
 	return fmt.Sprintf("in line %d, replace %s with %s, or %s would keep less log",
 		t.window.namePos.Line, t.window.source(), windowLine(longest), target.labels[0])
+}
+
+// describeEffect says how the recovery window may treat the log differently from min_age, or returns "".
+func (r *reader) describeEffect(t oldTask) string {
+	effects := []string{r.describeMove(t)}
+	// Up to 0.2.0, any min_age kept every archive log.
+	if durationOf(t.minAge) > 0 && t.Allow.Has(Capability{Kind: AllowDeleteArchiveLogs}) {
+		effects = append(effects, "on z/OS, older archive logs are deleted, so make the window longer than the age of your oldest page set backup")
+	}
+	return strings.Join(slices.DeleteFunc(effects, func(effect string) bool { return effect == "" }), "; ")
 }
 
 // describeMove says that the log of min_age will leave the system, or returns "" if it stays.

@@ -21,7 +21,7 @@ var ErrUnreachable = fmt.Errorf("%w", ErrUnavailable)
 var adviceByCode = map[string]string{
 	"28":    `correct the user or password of "url" in the ledger block, or pg_hba.conf`,
 	"3D000": `create the database, or correct "url" in the ledger block`,
-	"42501": `grant the privilege to the user of "url" in the ledger block; see docs/guides/postgresql.md`,
+	"42501": `grant the privilege, or give the ownership, to the user of "url" in the ledger block; see docs/guides/postgresql.md`,
 	"42704": `correct the parameters of "url" in the ledger block`,
 	"42P07": `"url" in the ledger block must name a database or schema that only mqhk uses`,
 	"53100": "free some space on the database server",

@@ -81,15 +81,18 @@ func writeDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
 		writeTaskDeletions(out, group)
 	}
 	var deleted, total int64
+	var atLeast string
 	for _, d := range deletions {
 		if d.Outcome == sdk.Done {
 			deleted++
 			if d.Bytes != nil {
 				total += *d.Bytes
+			} else {
+				atLeast = "at least "
 			}
 		}
 	}
-	out.Printf("%s deleted (%s)", humanize.Count(deleted, "object"), humanize.Bytes(total))
+	out.Printf("%s deleted (%s%s)", humanize.Count(deleted, "object"), atLeast, humanize.Bytes(total))
 	if unknown := int64(len(deletions)) - deleted; unknown > 0 {
 		out.Printf(", and possibly %d more", unknown)
 	}
