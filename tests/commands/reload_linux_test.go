@@ -66,7 +66,7 @@ func TestAgentRunsUseCurrentConfiguration(t *testing.T) {
 		runTask("due before the mode changed to apply", false, false)
 
 		task.Settings.Mode = policies.Apply
-		harness.WriteFile(t, file, strings.Replace(harness.ScheduledPolicy, `"apply"`, "\"apply\"\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
+		harness.WriteFile(t, file, strings.Replace(harness.ScheduledPolicy, "schedule {", "schedule {\nblackout {\nfrom = \"1990-01-01\"\nto = \"2999-01-01\"\n}", 1))
 		d.Reload(t.Context())
 		dueBeforeWindow := daemon.ScheduledRun{Task: &task, Target: task.Targets[0], Key: "retry", At: time.Date(1988, time.February, 29, 2, 0, 0, 0, time.UTC)}
 		if _, err := d.Run(t.Context(), dueBeforeWindow); err == nil || !strings.Contains(err.Error(), "blackout") {
