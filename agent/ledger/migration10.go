@@ -63,8 +63,8 @@ func addChecksumsOfOutcomes(m *migrator) error {
 			return err
 		}
 		var body outcomeBody
-		if !mayHaveOldEvidence(text) || json.Unmarshal(text, &body) != nil { // the ledger's verification reports damage
-			return nil
+		if mayHaveOldEvidence(text) {
+			_ = json.Unmarshal(text, &body) // the ledger's verification reports damage
 		}
 		for _, o := range body.Outcomes {
 			if size, sum, ok := parseOldEvidence(o); ok && intentSeq(o.Intent) > expired.Through {

@@ -344,8 +344,8 @@ func TestUnneededSegmentsBecomeBackupPoints(t *testing.T) {
 	rec := testRecord("1", firstNight)
 	rec.Targets[0].Name = "label"
 	addRun(t, old, rec)
-	for segment, hour := range map[string]time.Duration{"AMQA000001": 1, "AMQA000002": 1, "AMQA000003": 2} {
-		mustExec(t, old, "INSERT INTO unneeded_segment VALUES ('label', 'QMORDERS', ?, '', ?)", segment, toNanos(firstNight.Add(hour*time.Hour)))
+	for segment, after := range map[string]time.Duration{"AMQA000001": time.Hour, "AMQA000002": time.Hour, "AMQA000003": 2 * time.Hour} {
+		mustExec(t, old, "INSERT INTO unneeded_segment VALUES ('label', 'QMORDERS', ?, '', ?)", segment, toNanos(firstNight.Add(after)))
 	}
 	check := func(l *Ledger, want ...string) {
 		points, err := l.backupPoints(t.Context(), "label")
