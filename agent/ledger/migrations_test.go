@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strconv"
 	"strings"
 	"sync"
 	"testing"
@@ -121,28 +122,30 @@ func TestMigrationOfEveryForm(t *testing.T) {
 	want := tablesAndColumns(t, mustOpen(t, stateDir(t), Options{}))
 	random := testrun.Rand(0)
 	for n := range testrun.Pick(4, 200) {
-		old, dir := oldLedger(t)
-		must(t, errorOf(old.AddHold(t.Context(), Hold{Target: "QM1", Reason: "audit"})))
-		addRun(t, old, testRecord("1", firstNight))
-		head, err := old.Verify(t.Context())
-		must(t, err)
-		for _, table := range optionalTables {
-			if n == 0 || random.IntN(2) == 0 {
-				mustExec(t, old, "DROP TABLE "+table)
+		t.Run(strconv.Itoa(n), func(t *testing.T) { // which closes its connections
+			old, dir := oldLedger(t)
+			must(t, errorOf(old.AddHold(t.Context(), Hold{Target: "QM1", Reason: "audit"})))
+			addRun(t, old, testRecord("1", firstNight))
+			head, err := old.Verify(t.Context())
+			must(t, err)
+			for _, table := range optionalTables {
+				if n == 0 || random.IntN(2) == 0 {
+					mustExec(t, old, "DROP TABLE "+table)
+				}
 			}
-		}
-		readAndMigrate(t, dir, func(l *Ledger) {
-			readEveryStateTable(t, l)
-			if holds, err := l.Holds(t.Context(), "QM1"); len(holds) != 1 {
-				t.Errorf("got the holds %v, %v", holds, err)
-			}
-			if got, err := l.Verify(t.Context()); got != head {
-				t.Errorf("the head is %v, want %v (error %v)", got, head, err)
+			readAndMigrate(t, dir, func(l *Ledger) {
+				readEveryStateTable(t, l)
+				if holds, err := l.Holds(t.Context(), "QM1"); len(holds) != 1 {
+					t.Errorf("got the holds %v, %v", holds, err)
+				}
+				if got, err := l.Verify(t.Context()); got != head {
+					t.Errorf("the head is %v, want %v (error %v)", got, head, err)
+				}
+			})
+			if diff := cmp.Diff(want, tablesAndColumns(t, old)); diff != "" {
+				t.Errorf("the tables differ (-new +migrated): %s", diff)
 			}
 		})
-		if diff := cmp.Diff(want, tablesAndColumns(t, old)); diff != "" {
-			t.Errorf("the tables differ (-new +migrated): %s", diff)
-		}
 	}
 }
 
