@@ -60,6 +60,8 @@ type Task struct {
 	Unsaved    recovery.Unsaved  `hcl:"unsaved"`     // what to do with an unneeded segment that has no saved copy
 	// RecoveryWindow is its own or else the policy's; see [recovery.RetentionRule].
 	RecoveryWindow time.Duration `hcl:"recovery_window"`
+	// HasWindow is set if the task or its policy states a RecoveryWindow, which may be "0s".
+	HasWindow bool
 	// TrustErrorLog allows deletion when the recovery points are known only from the
 	// queue manager's error log.
 	TrustErrorLog bool `hcl:"trust_error_log"`
@@ -92,6 +94,15 @@ type Task struct {
 type Limits struct {
 	MaxDeletes int `hcl:"max_deletes"` // number of segments; 0 means no limit
 	MaxPercent int `hcl:"max_percent"` // percentage of the segments on the system; 0 means no limit
+}
+
+// On returns the task as it runs on a target. Outside z/OS, a task that states no recovery window takes
+// the longest window of the target's other tasks.
+func (t Task) On(target mq.Target) Task {
+	if t.UsesStrategy() && !t.HasWindow && target.Platform != mq.ZOS {
+		t.RecoveryWindow = max(t.RecoveryWindow, target.RecoveryWindow)
+	}
+	return t
 }
 
 // RetentionRule returns the task's retention settings for package recovery.

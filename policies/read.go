@@ -51,6 +51,7 @@ func (r *reader) readBody(p Policy, b *block) Policy {
 		if !inner.has("recovery_window") && t.UsesStrategy() {
 			t.RecoveryWindow = defaults.RecoveryWindow
 		}
+		t.HasWindow = t.UsesStrategy() && (inner.has("recovery_window") || b.has("recovery_window"))
 		if inner.inherited {
 			t.inheritedFrom = p.Extends
 		}

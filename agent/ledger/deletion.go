@@ -2,7 +2,9 @@ package ledger
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -76,6 +78,30 @@ func (l *Ledger) Deletions(ctx context.Context, filter Filter) (DeletionList, er
 		return d.Time.Before(filter.Since) || !filter.Until.IsZero() && !d.Time.Before(filter.Until)
 	})
 	return list, nil
+}
+
+// HasRemovedSegments reports whether a run has set out to delete a segment of the target, or to report
+// one as archived.
+func (l *Ledger) HasRemovedSegments(ctx context.Context, target string) (bool, error) {
+	errFound := errors.New("found")
+	err := forEachRow(ctx, l.db, func(rows *sql.Rows) error {
+		var text []byte
+		if err := rows.Scan(&text); err != nil {
+			return err
+		}
+		var intent intentBody
+		if err := json.Unmarshal(text, &intent); err != nil {
+			return err
+		}
+		if slices.ContainsFunc(intent.Actions, func(a sdk.Action) bool { return a.Kind == sdk.KindDelete || a.Kind == sdk.KindMarkArchived }) {
+			return errFound
+		}
+		return nil
+	}, "SELECT body FROM audit_log WHERE kind = ? AND target = ? ORDER BY seq DESC", kindIntent, target)
+	if errors.Is(err, errFound) {
+		return true, nil
+	}
+	return false, err
 }
 
 func (l *Ledger) deletions(ctx context.Context, filter Filter) (DeletionList, error) {

@@ -93,6 +93,8 @@ func planBlocker(g planGroup, plan record.Target) string {
 	switch {
 	case plan.Error != "":
 		return "The task failed: " + plan.Error
+	case finding.Has(plan.Findings, finding.WindowMissing):
+		return "No policy sets recovery_window for this target, so backups may need its log. All commands below are commented out."
 	case plan.IsBlocked() && !isRemedial(plan):
 		return "Findings block deletion on this target. All commands below are commented out."
 	case g.hasAlternatives():

@@ -73,7 +73,7 @@ func TestUnreachableTargetCanBeRetried(t *testing.T) {
 		opts.Key, opts.WillRetry = "2026-06-02T02:00", i == 0
 		rec, err := Run(t.Context(), opts)
 		fixture.must(err)
-		state, err := fixture.ledger.ScheduledRunState(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: opts.jobs()[0].name(), Key: opts.Key})
+		state, err := fixture.ledger.ScheduledRunState(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: newRunner(opts).jobs()[0].name(), Key: opts.Key})
 		fixture.must(err)
 		recorded, err := fixture.ledger.MayHaveRun(t.Context(), opts.ID, time.Now())
 		fixture.must(err)
@@ -92,7 +92,7 @@ func TestLedgerFailureLeavesRunUnfinished(t *testing.T) {
 	})
 	rec, err := Run(t.Context(), opts)
 	fixture.must(err)
-	state, err := fixture.ledger.ScheduledRunState(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: opts.jobs()[0].name(), Key: opts.Key})
+	state, err := fixture.ledger.ScheduledRunState(t.Context(), ledger.ScheduledRun{Target: "ORDERS", Task: newRunner(opts).jobs()[0].name(), Key: opts.Key})
 	if err != nil || state != ledger.StateRunning || !LedgerFailed(rec, nil) {
 		t.Errorf("state %s, error %v, failure %q", state, err, rec.Targets[0].Failure)
 	}

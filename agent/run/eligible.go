@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -49,6 +50,10 @@ func Eligible(ctx context.Context, env operation.Env, target mq.Target, constrai
 	if len(misplaced) > 0 {
 		result.Reason = misplaced[0].Message
 		return result, nil
+	}
+	constraints = slices.Clone(constraints)
+	for i := range constraints {
+		constraints[i].Rule.LacksWindow = target.LacksWindow
 	}
 	result.Eligible, result.Reason = guard.IsEligible(snap, constraints, segment)
 	if !result.Eligible {

@@ -23,7 +23,7 @@ type job struct {
 	task      policies.Task
 	isBuiltin bool // its plugin is part of mqhk
 	// constraints are its own, and then those of the other tasks in mode apply on its target.
-	// The last may be for the longest of windows.
+	// The last ones may be only for a recovery window.
 	constraints []Constraint
 	windows     []WindowTask // of the other tasks in mode plan, if they bind; see [Config.Windows]
 
@@ -65,13 +65,13 @@ func (j job) guarded() guard.Task {
 }
 
 // jobs returns the run's jobs, ordered by target and then by policy.
-func (o Options) jobs() []job {
+func (r *runner) jobs() []job {
 	var list []job
-	for _, target := range o.Targets {
-		for _, policy := range o.Policies {
+	for _, target := range r.Targets {
+		for _, policy := range r.Policies {
 			for _, task := range policy.Tasks {
 				if task.Matches(target) {
-					list = append(list, o.newJob(target, policy, task))
+					list = append(list, r.newJob(target, policy, task.On(target)))
 				}
 			}
 		}
@@ -79,17 +79,20 @@ func (o Options) jobs() []job {
 	return list
 }
 
-func (o Options) newJob(target mq.Target, policy policies.Policy, task policies.Task) job {
+func (r *runner) newJob(target mq.Target, policy policies.Policy, task policies.Task) job {
 	constraints := []Constraint{ConstraintOf(policy, task)}
-	for _, c := range o.Constraints(target) {
+	for _, c := range r.Constraints(target) {
 		c.Rule.DeletesUnlisted = constraints[0].Rule.DeletesUnlisted // only the task that deletes needs the permission
 		if !slices.Contains(constraints, c) {
 			constraints = append(constraints, c)
 		}
 	}
-	j := job{target: target, policy: policy, task: task, isBuiltin: slices.Contains(o.Builtins, task.Plugin), constraints: constraints}
-	if o.Windows != nil {
-		j.obey(o.Windows(target))
+	j := job{target: target, policy: policy, task: task, isBuiltin: slices.Contains(r.Builtins, task.Plugin), constraints: constraints}
+	if r.Windows != nil {
+		j.obey(r.Windows(target))
+	}
+	if target.LacksWindow && !r.showsWithoutWindow(j) {
+		j.keepWholeLog()
 	}
 	return j
 }

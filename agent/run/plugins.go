@@ -314,6 +314,7 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
 		Config: config, Retention: j.retention().Rule, Store: j.task.Store,
 	}
+	j.request.Retention.LacksWindow = j.keepsWholeLog()
 	if name, ok := j.task.Script(); ok {
 		j.request.Program, err = r.checkScript(name, j.task)
 		if err != nil {

@@ -41,14 +41,12 @@ func (r *runner) completeRemedies(ctx context.Context, results []result) {
 // withModeRemedy names the mode in a finding that only an apply would end for good. Media images
 // by hand, for example, would end the alarm while the log is never cleaned. all are the job's findings.
 func (r *runner) withModeRemedy(j job, f finding.Finding, all []finding.Finding) finding.Finding {
-	lag := finding.Subject{Code: finding.MediaPointNotMoving, Object: f.Object}
-	isAboutLag := f.Subject() == lag || f.Code == finding.RecoveryPointPinned && len(finding.Select(all, []finding.Subject{lag})) > 0
 	switch {
 	case f.Code == finding.ModePlan && !r.canGoLive(j):
 		return f.WithRemedy("No action needed. A transcript cannot be changed.")
 	case f.Severity == finding.Info || !r.canGoLive(j):
 		return f
-	case isAboutLag && len(r.Constraints(j.target)) == 0:
+	case isAboutMediaLag(f, all) && len(r.Constraints(j.target)) == 0:
 		return f.WithRemedy("Task %s is in mode plan, so mqhk neither records media images nor deletes log, and the disk will fill. "+
 			"If no other job cleans this log, make the edit below, and run `mqhk run --target {target} --apply`. See docs/guides/going-live.md.", j.name()).
 			WithEdit(j.modeEdit())
@@ -58,6 +56,12 @@ func (r *runner) withModeRemedy(j job, f finding.Finding, all []finding.Finding)
 			WithEdit(finding.Set("mode", string(policies.Apply))) // not for the task that deletes archive logs
 	}
 	return f
+}
+
+// isAboutMediaLag reports whether f, which is one of all, says that the media recovery point lags, or what keeps it.
+func isAboutMediaLag(f finding.Finding, all []finding.Finding) bool {
+	lag := finding.Subject{Code: finding.MediaPointNotMoving, Object: f.Object}
+	return f.Subject() == lag || f.Code == finding.RecoveryPointPinned && len(finding.Select(all, []finding.Subject{lag})) > 0
 }
 
 // canGoLive reports whether the job is in mode plan, and could be in mode apply. The daemon refuses

@@ -34,6 +34,7 @@ func (r *runner) newRound(ctx context.Context, j job, p proposal, checked guard.
 
 	deferred := j.withWindowRemedy(checked.Deferred, round)
 	round.Findings = slices.Concat(checked.Refusals, p.snapshotFindings, j.completeFindings(plan.Findings, plan.Decision.Findings), deferred)
+	round.Findings = r.withMissingWindow(ctx, j, round.Findings, p.inventories)
 	round.Findings = r.withWayToGiveUp(j, round.Findings, p.Snapshot.Inventories)
 
 	var ofStore []finding.Finding

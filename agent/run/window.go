@@ -136,7 +136,7 @@ func (j job) ruleOfAllTasks() recovery.RetentionRule {
 // isAboutBindingWindow reports whether a finding says that a window in mode plan keeps segments.
 func (j job) isAboutBindingWindow(f finding.Finding) bool {
 	return f.Code == finding.OtherPolicyKeeps &&
-		slices.ContainsFunc(j.constraints, func(c Constraint) bool { return c.IsWindowOnly && c.Policy == f.Object })
+		slices.ContainsFunc(j.constraints, func(c Constraint) bool { return c.IsWindowOnly && !c.Rule.LacksWindow && c.Policy == f.Object })
 }
 
 // withWindowRemedy returns the findings about deferred segments. If a window in mode plan keeps
@@ -160,7 +160,7 @@ func (j job) withWindowRemedy(deferred []finding.Finding, round account.Round) [
 func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	// A run that knows no window and deletes nothing ends no promise, because the policy that made
 	// it may be a file that this run was not given. A log that is read on demand then shows none.
-	mayDelete := r.isApply() && j.task.UsesStrategy()
+	mayDelete := r.isApply() && j.task.UsesStrategy() && !j.target.LacksWindow
 	mayHavePromises := j.traits().ReadsLogOnDemand || slices.ContainsFunc(snap.Inventories, hasPromises)
 	if j.keptWindow() == 0 && mayHavePromises && !mayDelete && !snap.Reverted {
 		return nil

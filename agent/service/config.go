@@ -189,12 +189,12 @@ func SitePolicies(config *policies.Configuration) []policies.Policy {
 	return slices.DeleteFunc(slices.Clone(config.Policies), func(p policies.Policy) bool { return p.Bundled })
 }
 
-// tasksOn returns the tasks of the policies that match a target.
+// tasksOn returns the tasks of the policies that match a target, as they run there.
 func tasksOn(target mq.Target, list ...policies.Policy) (tasks []policies.Task) {
 	for _, policy := range list {
 		for _, task := range policy.Tasks {
 			if task.Matches(target) {
-				tasks = append(tasks, task)
+				tasks = append(tasks, task.On(target))
 			}
 		}
 	}
@@ -229,17 +229,28 @@ func (s *Session) bindingWindows(target mq.Target) []run.WindowTask {
 		return nil
 	}
 	hasFileInModeApply := len(s.retentionConstraints(target)) > 0
-	return slices.DeleteFunc(s.windowTasks(target), func(w run.WindowTask) bool { return w.Policy.External && hasFileInModeApply })
+	return slices.DeleteFunc(s.windowTasks(target), func(w run.WindowTask) bool { return w.Length() == 0 || w.Policy.External && hasFileInModeApply })
 }
 
-// windowTasks returns the tasks on a target that have a recovery window, whatever their mode.
+// withWindows returns the targets with what the policies say about their recovery windows.
+func (s *Session) withWindows(targets []mq.Target) []mq.Target {
+	targets = slices.Clone(targets)
+	for i, target := range targets {
+		tasks := s.windowTasks(target)
+		targets[i].RecoveryWindow = run.LongestWindow(tasks).Length()
+		targets[i].LacksWindow = len(tasks) == 0 && target.Platform != mq.ZOS
+	}
+	return targets
+}
+
+// windowTasks returns the tasks on a target that state a recovery window, whatever their mode.
 func (s *Session) windowTasks(target mq.Target) []run.WindowTask {
 	var list []run.WindowTask
 	for _, policy := range s.knownPolicies() {
 		for _, task := range tasksOn(target, policy) {
 			w := run.WindowTask{Policy: policy, Task: task}
 			isListed := slices.ContainsFunc(list, w.Is)
-			if w.Length() > 0 && !isListed {
+			if task.HasWindow && !isListed {
 				list = append(list, w)
 			}
 		}

@@ -133,9 +133,8 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	if err != nil {
 		return nil, err
 	}
-	for i, target := range sess.targets.list {
-		sess.targets.list[i].RecoveryWindow = run.LongestWindow(sess.windowTasks(target)).Length()
-	}
+	sess.targets.list = sess.withWindows(sess.targets.list)
+	sess.targets.onOtherHosts = sess.withWindows(sess.targets.onOtherHosts)
 	if flags&oneTarget != 0 {
 		if len(sess.targets.list) != 1 {
 			return nil, InvalidErrorf("this command needs one target: name one of %s", mq.JoinTargets(sess.targets.list))

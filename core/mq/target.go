@@ -58,6 +58,9 @@ type Target struct {
 	// RecoveryWindow is the longest of any task on the target, whatever its mode. An observation
 	// reaches that far back.
 	RecoveryWindow time.Duration `json:"recovery_window,omitzero"`
+	// LacksWindow is set if no policy gives the target a recovery window, not even "0s". mqhk then
+	// removes none of its log. It is never set on z/OS, where a note can take the place of a window.
+	LacksWindow bool `json:"lacks_window,omitzero"`
 }
 
 // String returns platform/name, the form that [Target.Matches] compares with patterns.

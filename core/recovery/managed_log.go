@@ -113,7 +113,7 @@ const reasonNotArchived Reason = "not-archived"
 // notificationDelayCheck returns a function that reports whether segment i must not be
 // reported as archived yet, with a verdict that says why. The queue manager may remove a
 // segment as soon as it is reported, so a notification is equivalent to a delete. Holds,
-// replays and the rule's Margin and KeepNewest therefore delay it. A data backup
+// replays and the rule's LacksWindow, Margin and KeepNewest therefore delay it. A data backup
 // and RecoveryWindow do not, because a copy in a store is enough for them.
 func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	marginStart := len(d.Segments)
@@ -125,6 +125,8 @@ func (d *decider) notificationDelayCheck() func(i int) (Verdict, bool) {
 	replay, replayFrom := d.oldestRange(Replay)
 	return func(i int) (Verdict, bool) {
 		switch {
+		case d.rule.LacksWindow:
+			return KeptWithoutWindow, true
 		case i >= holdFrom:
 			return Verdict{Defer, Reason(finding.OnHold), "held: " + hold.Source}, true
 		case i >= replayFrom:

@@ -131,6 +131,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		if task.Plugin == "" {
 			continue
 		}
+		task.Task = task.On(target)
 		t := f.runsByTask[target.Name][task.entry.Name].evidence(task, e, f.newestRun(target.Name, task.Plugin))
 		validity := minAge
 		if !t.At.IsZero() && f.config.MaxAge == 0 {

@@ -93,7 +93,7 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 // Run marks the copies that precede every required range of the log, and deletes those of
 // them that an earlier prune marked at least a grace period ago. A range is required by:
 //   - restart and media recovery;
-//   - the recovery window of any task on the target;
+//   - the recovery window of any task on the target, or the lack of one;
 //   - a data backup that an operator has noted;
 //   - a backup queue manager that has not yet replayed it;
 //   - a hold.
@@ -280,7 +280,11 @@ func (p *Options) decideByNeed(ctx context.Context, now time.Time) ([]Decision, 
 			if err != nil {
 				return nil, err
 			}
-			d := decideCopy(backend, entry, snap.NeedOf(entry.Copy), now)
+			need := snap.NeedOf(entry.Copy)
+			if need.Obsolete && p.Target.LacksWindow && snap.Inventories[0].NeedsWindow() {
+				need = snapshot.Need{Reason: recovery.KeptWithoutWindow.Explanation, End: need.End}
+			}
+			d := decideCopy(backend, entry, need, now)
 			if wasUnmarked[entry.Copy] {
 				d.Step = Unmark
 				d.Done = true

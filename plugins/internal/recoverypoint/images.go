@@ -56,6 +56,9 @@ func (p Planner) addImages(ctx context.Context, plan *sdk.Plan, input space.Inpu
 		skip(false, p.Unsupported, noActionNeeded)
 		return false
 	}
+	if p.Request.Retention.LacksWindow && p.inventory().NeedsWindow() { // they would free nothing; the host reports the cause
+		return true
+	}
 	if reason := p.obstacle(); reason != "" {
 		skip(false, reason, "")
 		return false

@@ -30,8 +30,8 @@ type Constraint struct {
 	Policy      string
 	Rule        recovery.RetentionRule
 	Generations int // see [platform.Retention]
-	// IsWindowOnly is set if Policy is in mode plan. Rule is then that of the constrained task, with
-	// the recovery window of Policy.
+	// IsWindowOnly is set if Rule is that of the constrained task, with another recovery window: for
+	// example that of Policy, which is in mode plan.
 	IsWindowOnly bool
 }
 
