@@ -1,8 +1,6 @@
 package daemon
 
 import (
-	"cmp"
-	"context"
 	"slices"
 	"time"
 
@@ -23,29 +21,20 @@ type datedSettings struct {
 	since    time.Time
 }
 
-// update follows a reload. A partial configuration has no rules. Its missing recovery windows
-// would end the promises of the real ones.
-func (r *retentionRules) update(ctx context.Context, l *ledger.Ledger, loaded *loadedConfig, now time.Time) error {
+// update follows a reload. A partial configuration has no rules.
+func (r *retentionRules) update(l *ledger.Ledger, loaded *loadedConfig, now time.Time) {
 	if r.config == loaded || loaded.Config.IsPartial || !l.IsShared() {
-		return nil
+		return
 	}
 	byTarget := map[string]datedSettings{}
-	windows := map[string]time.Duration{}
 	for _, target := range loaded.Targets() {
 		rules, isKnown := r.byTarget[target.Name]
 		if settings := loaded.RetentionSettings(target); !isKnown || !slices.Equal(settings, rules.settings) {
 			rules = datedSettings{settings, now}
 		}
 		byTarget[target.Name] = rules
-		windows[target.Name] = target.RecoveryWindow
-	}
-	// The other agents may claim every run, and the window may be set back before this one has had any.
-	simulated := loaded.FleetConfig().Clocks()
-	if err := l.ShortenPromises(ctx, windows, func(target string) time.Time { return cmp.Or(simulated[target], now) }); err != nil {
-		return err
 	}
 	*r = retentionRules{loaded, byTarget}
-	return nil
 }
 
 // summary returns the rules with one entry for all targets that are alike.

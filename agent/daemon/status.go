@@ -95,9 +95,7 @@ func (d *Daemon) beat(ctx context.Context, state string) bool {
 	self := d.describe(state)
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 	defer cancel()
-	if err := h.rules.update(ctx, l, d.loaded.Load(), d.Clock.Now()); err != nil {
-		d.Log.Debug("cannot record the new retention rules; the next heartbeat tries again", "err", err)
-	}
+	h.rules.update(l, d.loaded.Load(), d.Clock.Now())
 	self.Config.Retention = h.rules.summary(d.Clock.Now())
 	err := l.Heartbeat(ctx, self)
 	if err == nil {

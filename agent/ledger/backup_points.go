@@ -4,6 +4,8 @@ import (
 	"context"
 	"database/sql"
 	"encoding/json"
+	"maps"
+	"slices"
 
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -30,33 +32,58 @@ func (l *Ledger) RecordBackupPoints(ctx context.Context, target string, byManage
 
 // backupPoints returns the backup points of a target as rows of its history.
 func (l *Ledger) backupPoints(ctx context.Context, target string) ([]agentstate.Observation, error) {
+	byManager, err := l.pointsByManager(ctx, target)
+	if err != nil {
+		return nil, err
+	}
 	var history []agentstate.Observation
+	for _, manager := range slices.Sorted(maps.Keys(byManager)) {
+		for _, p := range byManager[manager] {
+			history = append(history, agentstate.FromBackupPoint(p))
+		}
+	}
+	return history, nil
+}
+
+// pointsByManager returns the backup points of a target, with those of its give-ups.
+func (l *Ledger) pointsByManager(ctx context.Context, target string) (map[string][]recovery.BackupPoint, error) {
+	byManager := map[string][]recovery.BackupPoint{}
 	err := forEachRow(ctx, l.state, func(rows *sql.Rows) error {
+		var manager string
 		var body []byte
-		if err := rows.Scan(&body); err != nil {
+		if err := rows.Scan(&manager, &body); err != nil {
 			return err
 		}
 		var points []recovery.BackupPoint
-		if json.Unmarshal(body, &points) != nil { // without points the log is kept, and the next run replaces them
-			points = nil
-		}
-		for _, p := range points {
-			history = append(history, agentstate.FromBackupPoint(p))
+		if json.Unmarshal(body, &points) == nil { // without points the log is kept, and the next run replaces them
+			byManager[manager] = points
 		}
 		return nil
-	}, "SELECT body FROM backup_point WHERE target = ? ORDER BY queue_manager", target)
-	return history, err
+	}, "SELECT queue_manager, body FROM backup_point WHERE target = ?", target)
+	if err != nil {
+		return nil, err
+	}
+	giveUps, err := l.giveUps(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	for _, giveUp := range giveUps {
+		for manager, point := range giveUp.Points {
+			byManager[manager] = recovery.InsertGiveUp(byManager[manager], point)
+		}
+	}
+	return byManager, nil
 }
 
 // PromisedSegments returns the segments in which the log of the promised backups of a target begins.
 func (l *Ledger) PromisedSegments(ctx context.Context, target string) ([]string, error) {
-	points, err := l.backupPoints(ctx, target)
+	byManager, err := l.pointsByManager(ctx, target)
 	if err != nil {
 		return nil, err
 	}
 	var segments []string
-	for _, p := range points {
-		if p.Kind == agentstate.PromisedPointKind {
+	for _, manager := range slices.Sorted(maps.Keys(byManager)) {
+		for _, p := range (recovery.BackupHistory{Past: byManager[manager]}).PromisedPoints() {
 			segments = append(segments, p.Segment)
 		}
 	}

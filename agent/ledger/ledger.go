@@ -88,7 +88,6 @@ type Ledger struct {
 	state     database // from which the [stateTables] are read outside a write transaction
 	location  string   // see Location
 	shared    bool
-	hostID    HostID // set if shared
 	clock     func() time.Time
 	head      headFile
 	readOnly  bool
@@ -120,8 +119,6 @@ func newLedger(db *sql.DB, dir string, options Options) *Ledger {
 	if l.shared {
 		l.dialect = postgresDialect
 		l.head.name = sharedHeadFileName
-		l.hostID.Name, _ = os.Hostname() // as in the records, even if that is empty
-		l.hostID.Dir, _ = filepath.Abs(dir)
 	}
 	l.state = database{db, l.dialect}
 	if options.Head != "" {

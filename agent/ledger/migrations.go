@@ -23,6 +23,7 @@ type migration struct {
 func migrations() []migration {
 	return []migration{
 		{10, migrateTo10},
+		{11, migrateTo11},
 	}
 }
 

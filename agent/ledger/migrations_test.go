@@ -105,7 +105,7 @@ func readEveryStateTable(t *testing.T, l *Ledger) {
 	must(t, errorOf(l.Watches(ctx)))
 	must(t, errorOf(l.RetiredWatches(ctx)))
 	must(t, errorOf(l.otherPrefixes(ctx, "QSG1")))
-	must(t, errorOf(l.WindowPromises(ctx, "QM1")))
+	must(t, errorOf(l.LongestPromise(ctx, "QM1")))
 	must(t, errorOf(l.AllWindowPromises(ctx)))
 }
 

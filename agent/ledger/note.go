@@ -22,6 +22,7 @@ const (
 	Saved         NoteKind = agentstate.Saved
 	Shipped       NoteKind = agentstate.Shipped
 	Replayed      NoteKind = agentstate.Replayed
+	GiveUp        NoteKind = agentstate.GiveUp // only [Ledger.AddGiveUps] records it
 )
 
 // ParseNoteKind parses a note kind, ignoring case and surrounding space.
@@ -51,6 +52,8 @@ type Note struct {
 	Text     string    `json:"text,omitempty"`
 	By       string    `json:"by,omitempty"` // who added the note
 	Ended    NoteEnd   `json:"-"`            // zero while the note is active
+	// GiveUp is set for a note of that kind.
+	GiveUp *GiveUpEntry `json:"give_up,omitempty"`
 }
 
 // IsSame reports whether two entries of targets with the same log are one note; see [Ledger.SameLog].
@@ -135,20 +138,31 @@ func (l *Ledger) EndNote(ctx context.Context, target string, id int64, by, text 
 		if i < 0 {
 			return ErrNoNote
 		}
-		for _, n := range notes {
-			if !n.IsSame(notes[i]) {
-				continue
-			}
-			if err := w.lift(n.Target, n.ID, liftBody{By: by, Text: text}); err != nil {
-				return err
-			}
-		}
-		return nil
+		_, err = w.endNote(notes[i], append([]string{target}, sameLog...), liftBody{By: by, Text: text})
+		return err
 	})
 	if err != nil {
 		return err
 	}
 	return l.updateHead(ctx)
+}
+
+// endNote ends the entries of a note on the targets, and returns them. A give-up ends on all its targets.
+func (w *writeTx) endNote(note Note, targets []string, end liftBody) ([]Note, error) {
+	if note.GiveUp != nil {
+		targets = note.GiveUp.Targets
+	}
+	entries, err := readEntries(w.ctx, w.tx, targets[0], targets[1:], activeNotes)
+	if err != nil {
+		return nil, err
+	}
+	entries = slices.DeleteFunc(entries, func(n Note) bool { return !n.IsSame(note) })
+	for _, n := range entries {
+		if err := w.lift(n.Target, n.ID, end); err != nil {
+			return nil, err
+		}
+	}
+	return entries, nil
 }
 
 // activeNoteSQL selects the notes to which no lift row refers.

@@ -3,6 +3,7 @@ package ledger
 import (
 	"context"
 	"database/sql"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -71,6 +72,7 @@ func (l *Ledger) notesForPlans(ctx context.Context, target string) ([]Note, erro
 	if err != nil {
 		return nil, err
 	}
+	notes = slices.DeleteFunc(notes, Note.IsGiveUp)
 	oldest := slices.IndexFunc(notes, func(n Note) bool { return n.Kind == PageSetBackup })
 	if oldest < 0 {
 		return notes, nil
@@ -101,6 +103,11 @@ func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sideca
 		recorded, err = l.history(ctx, q, sidecar, sameLog)
 	}
 	history := append(sidecar.history(), recorded...)
+	if agentstate.IsAboutLog(q) {
+		promises, promisesErr := l.promiseHistory(ctx, q.QueueManager, sidecar, now, sameLog)
+		history = append(history, promises...)
+		err = errors.Join(err, promisesErr)
+	}
 	if !sidecar.ReleasedBefore.IsZero() {
 		history = append(history, agentstate.Observation{At: sidecar.ReleasedBefore.UTC(), Kind: agentstate.ReleasedKind})
 	}

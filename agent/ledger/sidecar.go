@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strings"
 	"time"
@@ -35,6 +36,10 @@ type Sidecar struct {
 	// ReleasedBefore tells the other ledgers that the log of older backups is not lost, but has
 	// left the recovery window. It permits no deletion.
 	ReleasedBefore time.Time `json:"released_before,omitzero"`
+	// GivenUpBefore tells them that an operator has given up the older backups. It permits no deletion.
+	GivenUpBefore time.Time `json:"given_up_before,omitzero"`
+	// Promises has the recovery windows that applies have kept, so that a host with another keeps them too.
+	Promises []recovery.Promise `json:"promises,omitempty"`
 	// RevertedAt is when an apply last found that the log had gone back to an older state.
 	RevertedAt time.Time `json:"reverted_at,omitzero"`
 	// Runs lists the latest runs that archived from this log, oldest first. They tell a
@@ -57,8 +62,9 @@ type Ending struct {
 // mqhk drops the keys that it does not know when it writes the file.
 //
 // A file without a version has format 1. It may once have had a later format: mqhk 0.6.0 and earlier
-// ignore the version, and drop it together with any later keys.
-const sidecarVersion = 1
+// ignore the version, and drop it together with any later keys. Format 2 has added Promises and
+// GivenUpBefore, which the next apply writes again from its ledger.
+const sidecarVersion = 2
 
 // NewerSidecarError reports a sidecar file whose format this mqhk does not know. The file may protect
 // log in a way that this mqhk cannot see.
@@ -127,13 +133,18 @@ func (s Sidecar) validate() error {
 		texts = append(texts, h.Key, h.StartID)
 	}
 	for _, n := range s.Notes {
-		if n.Kind != DataBackup && n.Kind != Replayed { // a "saved" note would permit a deletion
+		if n.Kind != DataBackup && n.Kind != Replayed || n.GiveUp != nil { // a "saved" note or a give-up would permit a deletion
 			return fmt.Errorf("a note has the kind %.20q", n.Kind)
 		}
 		if err := n.validate(); err != nil {
 			return fmt.Errorf("a note is invalid: %w", err)
 		}
 		texts = append(texts, n.Key)
+	}
+	for _, p := range s.Promises {
+		if p.Seconds <= 0 || p.Seconds > int64(math.MaxInt64/time.Second) || p.At.IsZero() {
+			return fmt.Errorf("the promise of %d seconds is invalid", p.Seconds)
+		}
 	}
 	for _, ending := range s.Endings {
 		texts = append(texts, ending.By)
@@ -217,6 +228,15 @@ func (s *Sidecar) clearLocalFields() {
 	for i := range s.Notes {
 		s.Notes[i].ID = 0
 		s.Notes[i].Target = ""
+	}
+}
+
+// Share stores what the other ledgers must know of this one's state. state has all promises of the file that
+// have not run out; see [Renewal].
+func (s *Sidecar) Share(state WindowState, now time.Time) {
+	s.Promises = state.Promises
+	if isWrong := s.GivenUpBefore.After(now); isWrong || state.GivenUp.Before.After(s.GivenUpBefore) {
+		s.GivenUpBefore = state.GivenUp.Before.UTC()
 	}
 }
 

@@ -12,7 +12,8 @@ import (
 )
 
 // Merge returns s with the active holds and notes of both s and the ledger. Those that
-// only s has have no ID. It changes nothing, and l may be nil. For sameLog, see [Ledger.SameLog].
+// only s has have no ID. A give-up is not among them, because the file must not release log.
+// It changes nothing, and l may be nil. For sameLog, see [Ledger.SameLog].
 func (l *Ledger) Merge(ctx context.Context, target string, s Sidecar, sameLog ...string) (Sidecar, error) {
 	if l == nil {
 		return s, nil
@@ -208,7 +209,7 @@ func merge(ctx context.Context, q querier, target string, sameLog []string, s Si
 		return m.end(h.Key, EndedEntry{ID: h.ID, Kind: kindHold, Text: h.Reason, Until: h.Until, target: h.Target})
 	})
 	notes = slices.DeleteFunc(notes, func(n Note) bool {
-		return m.end(n.Key, EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text, target: n.Target})
+		return n.IsGiveUp() || m.end(n.Key, EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text, target: n.Target})
 	})
 	m.result.Holds = distinct(holds)
 	m.result.Notes = distinct(notes)

@@ -2,242 +2,168 @@ package ledger
 
 import (
 	"context"
-	"database/sql"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
-// WindowPromise says which backups of a target the hosts with one recovery window have reported as
-// usable. All hosts of a shared ledger replace the same backup points, so those cannot show it. Only
-// the hosts that have made a promise can end it. A ledger of one machine has no promises.
-type WindowPromise struct {
-	Window time.Duration          `json:"window"`
-	Stores []string               `json:"stores"` // the locations of the hosts' stores, sorted
-	Task   string                 `json:"task"`   // POLICY/TASK of the last run that renewed it
-	Hosts  []PromisingHost        `json:"hosts"`
-	Logs   map[string]PromisedLog `json:"logs"` // by queue manager
+// WindowState is what the applies on a target have promised and released. All hosts of a shared ledger
+// have the same state.
+type WindowState struct {
+	Promises []recovery.Promise `json:"promises,omitempty"`
+	// GivenUp combines the give-ups on which an apply has acted.
+	GivenUp recovery.GiveUp `json:"given_up,omitzero"`
 }
 
-// HostID identifies a user of a shared ledger. Two configurations on one machine have their own state directories.
-type HostID struct {
-	Name string `json:"name"`
-	Dir  string `json:"dir"`
-}
-
-// PromisingHost is a host whose last run has made a promise.
-type PromisingHost struct {
-	HostID
-	Renewed time.Time `json:"renewed"` // by the clock of the backup points
-}
-
-// PromisedLog is the part of a promise that is about one queue manager.
-type PromisedLog struct {
-	Since time.Time `json:"since"` // the time of the oldest promised backup point
-	// Loss is set while promised log is missing. UsableSince is then the date of the backups that
-	// remain, or zero if that is unknown.
-	Loss        *finding.Finding `json:"loss,omitempty"`
-	UsableSince time.Time        `json:"usable_since,omitzero"`
-}
-
-// HostID returns the identity of this host.
-func (l *Ledger) HostID() HostID { return l.hostID }
-
-// IsFor reports whether p is the promise of the hosts with this window and these store locations.
-func (p WindowPromise) IsFor(window time.Duration, stores []string) bool {
-	return p.Window == window && slices.Equal(p.Stores, slices.Sorted(slices.Values(stores)))
-}
-
-// Includes reports whether a host has made the promise.
-func (p WindowPromise) Includes(host HostID) bool {
-	return slices.ContainsFunc(p.Hosts, func(h PromisingHost) bool { return h.HostID == host })
-}
-
-// Without returns the promise as it is when a host has withdrawn from it.
-func (p WindowPromise) Without(host HostID) WindowPromise {
-	p.Hosts = slices.DeleteFunc(slices.Clone(p.Hosts), func(h PromisingHost) bool { return h.HostID == host })
-	return p
-}
-
-// RenewIn returns the inventories with all the backup points promised that p covers.
-func (p WindowPromise) RenewIn(inventories []recovery.Inventory) []recovery.Inventory {
-	inventories = slices.Clone(inventories)
-	for i, inv := range inventories {
-		if log, ok := p.Logs[inv.QueueManager]; ok {
-			inventories[i].Backups = inv.Backups.WithPromisesSince(log.Since)
-		}
+func readWindowState(ctx context.Context, q querier, target string) (WindowState, error) {
+	var state WindowState
+	bodies, err := queryAll(ctx, q, scanText, "SELECT body FROM window_promise WHERE target = ?", target)
+	if err == nil && len(bodies) > 0 {
+		err = json.Unmarshal([]byte(bodies[0]), &state)
 	}
-	return inventories
+	if err != nil {
+		return WindowState{}, fmt.Errorf("reading the promised recovery windows of %s: %w", target, err)
+	}
+	return state, nil
 }
 
-// Losses returns the losses of all queue managers, and the date of the backups that have none. That
-// is zero if it is unknown.
-func (p WindowPromise) Losses() (losses []finding.Finding, usableSince time.Time) {
-	var dates []time.Time
-	for _, manager := range slices.Sorted(maps.Keys(p.Logs)) {
-		log := p.Logs[manager]
-		if log.Loss == nil {
-			dates = append(dates, log.Since)
-			continue
-		}
-		losses = append(losses, *log.Loss)
-		dates = append(dates, log.UsableSince)
+// updateWindowState changes the state of a target, and returns the result.
+func (w *writeTx) updateWindowState(target string, change func(*WindowState)) (WindowState, error) {
+	state, err := readWindowState(w.ctx, w.tx, target)
+	if err != nil {
+		return state, err
 	}
-	if len(dates) == 0 || slices.ContainsFunc(dates, time.Time.IsZero) {
-		return losses, time.Time{}
+	before, err := json.Marshal(state)
+	if err != nil {
+		return state, err
 	}
-	return losses, slices.MaxFunc(dates, time.Time.Compare)
+	change(&state)
+	body, err := json.Marshal(state)
+	if err != nil || slices.Equal(before, body) {
+		return state, err
+	}
+	_, err = w.exec("INSERT INTO window_promise (target, body) VALUES (?, ?) ON CONFLICT (target) DO UPDATE SET body = excluded.body", target, string(body))
+	return state, err
 }
 
-// LongestPromise returns the longest window of the promises, or 0.
-func LongestPromise(promises []WindowPromise) time.Duration {
-	var longest time.Duration
-	for _, p := range promises {
-		longest = max(longest, p.Window)
-	}
-	return longest
-}
-
-const targetPromisesSQL = "SELECT target, body FROM window_promise WHERE target = ?"
-
-// WindowPromises returns the promises on a target. l may be nil.
-func (l *Ledger) WindowPromises(ctx context.Context, target string) ([]WindowPromise, error) {
+// LongestPromise returns the longest window that an apply has promised on a target, or 0. l may be nil.
+func (l *Ledger) LongestPromise(ctx context.Context, target string) (time.Duration, error) {
 	if l == nil {
-		return nil, nil
+		return 0, nil
 	}
-	byTarget, err := l.readPromises(ctx, l.state, targetPromisesSQL, target)
-	return byTarget[target], err
+	state, err := readWindowState(ctx, l.state, target)
+	var longest time.Duration
+	for _, p := range state.Promises {
+		longest = max(longest, p.Window())
+	}
+	return longest, err
 }
 
-// AllWindowPromises returns the promises on all targets, by name.
-func (l *Ledger) AllWindowPromises(ctx context.Context) (map[string][]WindowPromise, error) {
-	return l.readPromises(ctx, l.state, "SELECT target, body FROM window_promise")
+// promiseHistory returns the rows for the promises on a target's log, in the ledger and in the sidecar.
+// l may be nil. If the ledger fails, the result still has those of the sidecar.
+func (l *Ledger) promiseHistory(ctx context.Context, target string, sidecar Sidecar, now time.Time, sameLog []string) ([]agentstate.Observation, error) {
+	var own WindowState
+	var listed []recovery.Promise
+	var err error
+	if l != nil {
+		own, listed, err = l.promisesOfLog(ctx, target, sameLog)
+	}
+	promises := own.Promises
+	for _, p := range sidecar.Promises {
+		if p.At.After(now) && !now.IsZero() {
+			p.At = now
+		}
+		if !p.IsPassedBy(own.GivenUp.Passes) { // the file may be an older one, or could not be written
+			promises = append(promises, p)
+		}
+	}
+	var history []agentstate.Observation
+	for _, p := range promises {
+		p.IsGivenUp = p.IsPassedBy(listed)
+		if row := agentstate.FromPromise(p); !slices.Contains(history, row) {
+			history = append(history, row)
+		}
+	}
+	if sidecar.GivenUpBefore.After(own.GivenUp.Before) && !sidecar.GivenUpBefore.After(now) {
+		history = append(history, agentstate.Observation{At: sidecar.GivenUpBefore.UTC(), Kind: agentstate.GivenUpKind})
+	}
+	return history, err
 }
 
-func (l *Ledger) readPromises(ctx context.Context, q querier, query string, args ...any) (map[string][]WindowPromise, error) {
-	byTarget := map[string][]WindowPromise{}
-	if !l.shared {
-		return byTarget, nil
-	}
-	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
-		var target string
-		var body []byte
-		if err := rows.Scan(&target, &body); err != nil {
-			return err
-		}
-		var promises []WindowPromise
-		if json.Unmarshal(body, &promises) == nil { // otherwise the next runs make them again
-			byTarget[target] = promises
-		}
-		return nil
-	}, query, args...)
+// promisesOfLog returns the state of a target with the promises of the other targets that have its log. listed
+// has the promises that the target's give-ups pass, unless they are taken back.
+func (l *Ledger) promisesOfLog(ctx context.Context, target string, sameLog []string) (state WindowState, listed []recovery.Promise, err error) {
+	state, err = readWindowState(ctx, l.state, target)
 	if err != nil {
-		return nil, fmt.Errorf("reading the recovery windows: %w", err)
+		return state, nil, err
 	}
-	return byTarget, nil
+	for _, name := range sameLog {
+		other, err := readWindowState(ctx, l.state, name)
+		if err != nil {
+			return state, nil, err
+		}
+		state.Promises = append(state.Promises, withoutPassed(other.Promises, state.GivenUp.Passes)...)
+	}
+	notes, err := listedGiveUps(ctx, l.db, target)
+	return state, passedBy(notes), err
 }
 
-// UpdateWindowPromises reads, changes and writes the promises on a target in one transaction. It
-// drops those that no host makes any longer.
-func (l *Ledger) UpdateWindowPromises(ctx context.Context, target string, change func([]WindowPromise) []WindowPromise) error {
-	if !l.shared {
+func withoutPassed(promises, passes []recovery.Promise) []recovery.Promise {
+	return slices.DeleteFunc(slices.Clone(promises), func(p recovery.Promise) bool { return p.IsPassedBy(passes) })
+}
+
+// Renewal is what an apply records about the recovery window of a log.
+type Renewal struct {
+	// Targets has the target of the apply, and then the others with its log.
+	Targets []string
+	// Seen are the promises that the apply has read, including those of the sidecar.
+	Seen []recovery.Promise
+	// Renew returns the promises as the apply leaves them; see [recovery.RenewPromises].
+	Renew func([]recovery.Promise) []recovery.Promise
+	// ActsOnGiveUps ends the target's give-up notes, and keeps their effect for good.
+	ActsOnGiveUps bool
+	Run, By       string
+}
+
+// RenewPromises records a renewal in one transaction, and returns the new state of its target.
+func (l *Ledger) RenewPromises(ctx context.Context, r Renewal) (WindowState, error) {
+	target := r.Targets[0]
+	var state WindowState
+	var notes []Note
+	err := l.update(ctx, "recording the recovery window of "+target, func(w *writeTx) (err error) {
+		notes, err = listedGiveUps(w.ctx, w.tx, target)
+		if err != nil {
+			return err
+		}
+		stored, err := readWindowState(w.ctx, w.tx, target)
+		if err != nil {
+			return err
+		}
+		promises := slices.Concat(stored.Promises, r.Seen)
+		for i, p := range promises { // a give-up may have been taken back since the apply has read it
+			promises[i].IsGivenUp = p.IsPassedBy(passedBy(notes))
+		}
+		if r.ActsOnGiveUps {
+			promises = withoutPassed(promises, passedBy(notes))
+			if err := w.completeGiveUps(notes, liftBody{By: r.By, Text: "run " + r.Run + " has acted on it"}); err != nil {
+				return err
+			}
+		}
+		promises = r.Renew(promises)
+		for _, name := range slices.Backward(r.Targets) {
+			state, err = w.updateWindowState(name, func(s *WindowState) { s.Promises = promises })
+			if err != nil {
+				return err
+			}
+		}
 		return nil
-	}
-	return l.update(ctx, "recording the recovery windows of "+target, func(w *writeTx) error {
-		byTarget, err := l.readPromises(w.ctx, w.tx, targetPromisesSQL, target)
-		if err != nil {
-			return err
-		}
-		promises := slices.DeleteFunc(change(byTarget[target]), func(p WindowPromise) bool { return len(p.Hosts) == 0 || len(p.Logs) == 0 })
-		if len(promises) == 0 && len(byTarget[target]) == 0 {
-			return nil
-		}
-		body, err := json.Marshal(promises)
-		if err != nil {
-			return err
-		}
-		_, err = w.exec("INSERT INTO window_promise (target, body) VALUES (?, ?) ON CONFLICT (target) DO UPDATE SET body = excluded.body", target, string(body))
-		return err
 	})
-}
-
-// shortened returns the promise of one host after its window has become shorter. It keeps only the
-// losses inside the new window.
-func (p WindowPromise) shortened(host HostID, window time.Duration, now time.Time) WindowPromise {
-	begin := now.Add(-window)
-	short := WindowPromise{Window: window, Stores: p.Stores, Task: p.Task, Hosts: []PromisingHost{{host, now}}, Logs: map[string]PromisedLog{}}
-	for manager, log := range p.Logs {
-		if !log.UsableSince.IsZero() && !log.UsableSince.After(begin) {
-			log = PromisedLog{Since: log.Since}
-		}
-		if log.Loss == nil && log.Since.Before(begin) {
-			log.Since = begin
-		}
-		short.Logs[manager] = log
+	if err != nil || !r.ActsOnGiveUps || len(notes) == 0 {
+		return state, err
 	}
-	return short
-}
-
-// ShortenPromises limits what this host has promised to the windows that it has now, by target. A
-// window of 0 ends its promise. now returns the time by the clock of a target's backup points.
-func (l *Ledger) ShortenPromises(ctx context.Context, windows map[string]time.Duration, now func(target string) time.Time) error {
-	byTarget, err := l.AllWindowPromises(ctx)
-	if err != nil {
-		return err
-	}
-	for target, window := range windows {
-		isTooLong := func(p WindowPromise) bool { return p.Includes(l.hostID) && p.Window > window }
-		if !slices.ContainsFunc(byTarget[target], isTooLong) {
-			continue
-		}
-		at := now(target)
-		err := l.UpdateWindowPromises(ctx, target, func(promises []WindowPromise) []WindowPromise {
-			i := slices.IndexFunc(promises, isTooLong)
-			if i < 0 {
-				return promises
-			}
-			short := promises[i].shortened(l.hostID, window, at)
-			promises[i] = promises[i].Without(l.hostID)
-			if same := slices.IndexFunc(promises, func(p WindowPromise) bool { return p.IsFor(window, short.Stores) }); same >= 0 {
-				promises[same].Hosts = append(promises[same].Hosts, short.Hosts...)
-			} else if window > 0 {
-				promises = append(promises, short)
-			}
-			return promises
-		})
-		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// WithdrawPromises ends the part of a host in all promises, and reports whether it had any.
-func (l *Ledger) WithdrawPromises(ctx context.Context, host string) (hadPromises bool, err error) {
-	byTarget, err := l.AllWindowPromises(ctx)
-	if err != nil {
-		return false, err
-	}
-	isHost := func(h PromisingHost) bool { return h.Name == host }
-	for target, promises := range byTarget {
-		if !slices.ContainsFunc(promises, func(p WindowPromise) bool { return slices.ContainsFunc(p.Hosts, isHost) }) {
-			continue
-		}
-		hadPromises = true
-		err := l.UpdateWindowPromises(ctx, target, func(promises []WindowPromise) []WindowPromise {
-			for i, p := range promises {
-				promises[i].Hosts = slices.DeleteFunc(p.Hosts, isHost)
-			}
-			return promises
-		})
-		if err != nil {
-			return true, err
-		}
-	}
-	return hadPromises, nil
+	return state, l.updateHead(ctx)
 }

@@ -91,7 +91,8 @@ type TaskEvidence struct {
 	Recoverability Recoverability
 	Stores         []record.Store // on which the result depends
 	ReportedWindow *Window        // by that run; nil if it had none
-	OvertakenBy    string         // a task that has applied since, without being bound by the window
+	// KeptSince is set if other tasks have applied since. They have kept the log of the backups after that time.
+	KeptSince time.Time
 	// UnsavedSince is set if the run found changes that the task is expected to back up, but
 	// did not. It is the time of its last backup.
 	UnsavedSince time.Time

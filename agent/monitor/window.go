@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/shell"
 )
 
 // Window says which backups of a target can be rolled forward; see [record.Window].
@@ -18,6 +19,17 @@ type Window struct {
 	HoldsFrom   time.Time `json:"holds_from,omitzero"`
 	Reason      string    `json:"reason,omitempty"`   // why UsableSince is absent
 	Circular    bool      `json:"circular,omitempty"` // the log is circular, so the window does not apply
+	// Promise is set if the policies now state a shorter window, but this one still binds.
+	Promise *record.Promise `json:"promise,omitempty"`
+}
+
+// IsPromisedAt reports whether w binds at a time although the policies state a shorter window. w may be nil.
+func (w *Window) IsPromisedAt(now time.Time) bool {
+	if w == nil || w.Promise == nil {
+		return false
+	}
+	until, _ := time.Parse(time.RFC3339, w.Promise.Until)
+	return now.Before(until)
 }
 
 func circularWindow(length time.Duration) *Window {
@@ -51,7 +63,9 @@ func TaskWindow(plan record.Target) *Window {
 		w.UsableSince = since
 		w.HoldsFrom, _ = time.Parse(time.RFC3339, recorded.HoldsFrom) // absent if it already holds
 	}
-	return w.confirmedBy(plan.Findings)
+	w = w.confirmedBy(plan.Findings)
+	w.Promise = recorded.Promise
+	return w
 }
 
 // confirmedBy is the one rule by which findings withdraw the date of usable backups. The date comes
@@ -86,6 +100,25 @@ func (w Window) Length() time.Duration { return time.Duration(w.Seconds) * time.
 
 // String returns the sentences that all views show.
 func (w Window) String() string {
+	return strings.TrimSpace(w.describeUsable() + " " + w.DescribePromise())
+}
+
+// DescribePromise says until when an earlier window binds, and how to free its log sooner. It returns ""
+// if the stated window binds.
+func (w Window) DescribePromise() string {
+	p := w.Promise
+	if p == nil {
+		return ""
+	}
+	before, _ := time.Parse(time.RFC3339, p.Before)
+	until, _ := time.Parse(time.RFC3339, p.Until)
+	command, _ := shell.Line(append([]string{"mqhk"}, p.GiveUpArgs...)...)
+	return fmt.Sprintf("The policies now state %s, but the earlier window of %s binds until %s, for the backups from before %s. "+
+		"To free log sooner, run `%s`, which gives up the backups from before that time.",
+		humanize.Duration(time.Duration(p.StatedSeconds)*time.Second), humanize.Duration(w.Length()), formatMinute(until), formatMinute(before), command)
+}
+
+func (w Window) describeUsable() string {
 	if w.Circular {
 		return "The log is circular, so no backup can be rolled forward, and the recovery window does not apply."
 	}
@@ -117,6 +150,14 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 	if !ok {
 		return nil
 	}
+	w := e.windowOf(t, storeFailures)
+	if t.ReportedWindow.IsPromisedAt(e.Now) && t.ReportedWindow.Length() == t.Window && !e.Watch.Standby {
+		w.Promise = t.ReportedWindow.Promise
+	}
+	return w
+}
+
+func (e Evidence) windowOf(t TaskEvidence, storeFailures []finding.Finding) *Window {
 	// A window that another task says cannot hold is that task's own.
 	later := slices.DeleteFunc(slices.Concat(e.RecoveryFindings, storeFailures), func(f finding.Finding) bool {
 		return f.IsWindowAtRisk() || IsStoreFailure(f) && len(t.Stores) == 0
@@ -137,15 +178,11 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 		return UnconfirmedWindow(t.Window, reported.Reason)
 	case t.Recoverability != NotRecoverable && slices.ContainsFunc(later, isLostLog):
 		return UnconfirmedWindow(t.Window, "another run or a verification has found a problem with the log")
-	case t.OvertakenBy != "":
-		return UnconfirmedWindow(t.Window, t.OvertakenBy+" may have deleted log since the last run of "+t.Name)
 	}
 
 	// If the length was changed since that run, log may have been deleted under either value.
 	since := e.Now.Add(-min(t.Window, reported.Length()))
-	if reported.UsableSince.After(since) {
-		since = reported.UsableSince
-	}
+	since = slices.MaxFunc([]time.Time{since, reported.UsableSince, t.KeptSince}, time.Time.Compare)
 	w := &Window{Seconds: int64(t.Window.Seconds()), UsableSince: roundUp(since, time.Second)}
 	if since.Add(t.Window).After(roundUp(e.Now, time.Second)) { // a run rounds up too
 		w.HoldsFrom = w.UsableSince.Add(t.Window)

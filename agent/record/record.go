@@ -230,16 +230,28 @@ type Recovery struct {
 	Guarantee Guarantee `json:"guarantee"`         // what the policy guarantees after a failure
 	Readiness Readiness `json:"readiness"`
 	Window    *Window   `json:"window,omitempty"` // absent if the task has no recovery window
+	// KeptSince is like the UsableSince of a window, for a longer one of another task that this task obeys.
+	KeptSince string `json:"kept_since,omitempty"`
 }
 
 // Window says which backups can be rolled forward without a note. Its times are RFC 3339.
 type Window struct {
-	Seconds int64 `json:"seconds"` // length of the recovery window
+	Seconds int64 `json:"seconds"` // length of the recovery window that binds
 	// UsableSince is the time after which a backup must have been started. It is absent if that
 	// is unknown, the log is circular, or the system removes log too early; a finding then says why.
 	UsableSince string `json:"usable_since,omitempty"`
 	// HoldsFrom is when the recovery window will be fully covered; absent if it already is.
 	HoldsFrom string `json:"holds_from,omitempty"`
+	// Promise is present if the policies now state a shorter window, but this one still binds.
+	Promise *Promise `json:"promise,omitempty"`
+}
+
+// Promise says for how long an earlier recovery window binds. Its times are RFC 3339.
+type Promise struct {
+	StatedSeconds int64    `json:"stated_seconds"` // length of the recovery window that the policies state
+	Before        string   `json:"before"`         // the backups from before this time keep their log for the earlier window
+	Until         string   `json:"until"`          // when the last of them leaves that window
+	GiveUpArgs    []string `json:"give_up_args"`   // the arguments of the mqhk command that frees log sooner
 }
 
 // Point is a recovery point: the oldest log position that one kind of recovery reads.

@@ -85,7 +85,7 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 	}
 
 	sidecar, err := operation.ReadSidecar(ctx, s, q.QueueManager)
-	isAboutLog := len(q.Selections()) == 0 || q.Text == agentstate.BackupPointsQuery
+	isAboutLog := agentstate.IsAboutLog(q)
 	var sameLog []string
 	if isAboutLog && s.SameLog != nil && s.target != nil {
 		sameLog = s.SameLog(ctx, s.target)

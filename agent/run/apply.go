@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -130,34 +129,25 @@ func (r *runner) confirm(ctx context.Context, j job, action sdk.Action) (result 
 // error too, and shows what was done until then.
 func (t *lockedTask) performRound(ctx context.Context, j job, p proposal, checked guard.Result, round account.Round) (account.Round, error) {
 	r := t.runner
+	actions := checked.Approved.Actions()
 	if !j.task.IsCustom() {
-		err := r.writeSidecar(ctx, j, p.Snapshot, checked.Plan.Actions)
+		state, err := r.recordPromise(ctx, j, p, actions, round)
+		if err != nil {
+			return round, err
+		}
+		err = r.writeSidecar(ctx, j, p.Snapshot, checked.Plan.Actions, state)
 		if errors.Is(err, connect.ErrUnreachable) {
 			return round, err
 		}
 		round.ActionFindings = append(round.ActionFindings, sidecarFindings(ctx, j, err)...)
 	}
-	actions := checked.Approved.Actions()
 	if len(actions) == 0 {
 		return round, nil
-	}
-
-	// The promises of other hosts learn of the removals before, because this process may be killed, and
-	// again afterwards, because a run of such a host may have seen the log complete meanwhile.
-	var promised []recovery.Inventory // without other hosts, the snapshot need not stay in memory
-	if r.Ledger.IsShared() {
-		promised = p.Snapshot.Inventories
-	}
-	if err := r.recordRemovals(ctx, j, promised, actions); err != nil {
-		return round, err
 	}
 	outcomes, findings, err := t.perform(ctx, r.performInput(ctx, j, p, checked))
 	round.Outcomes = outcomes
 	round.ActionFindings = append(round.ActionFindings, findings...)
-	if err != nil {
-		return round, err
-	}
-	return round, r.recordRemovals(ctx, j, promised, actions)
+	return round, err
 }
 
 func (r *runner) performInput(ctx context.Context, j job, p proposal, checked guard.Result) perform.Round {
@@ -230,7 +220,7 @@ func (t *lockedTask) checkLogContent(ctx context.Context, snap snapshot.Snapshot
 	if err := r.recordSnapshot(ctx, j, snap); err != nil {
 		return nil, err
 	}
-	findings := sidecarFindings(ctx, j, r.writeSidecar(ctx, j, snap, nil))
+	findings := sidecarFindings(ctx, j, r.writeSidecar(ctx, j, snap, nil, nil))
 	return findings, guard.Stopf(j.target, finding.RecoveryPointWentBack,
 		"the archived content of %s differs from the log: the queue manager was cold-started or restored from a backup, "+
 			"or a clone of it uses the store; the next run archives the extents again", strings.Join(differing, " and "))
@@ -329,6 +319,7 @@ func (t *lockedTask) makeFinalPlan(ctx context.Context) {
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
 		return
 	}
+	j = j.keeping(proposed.cutoff)
 	res.facts.FinalPlan = new(r.newRound(ctx, j, proposed, j.check(proposed, t.shared)))
 	res.noteKeptLog(proposed.Plan)
 	if space := proposed.Plan.Space; space != nil && res.facts.EndsWithCommand() {

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // Eligibility is the result of checking whether one segment may be deleted.
@@ -36,6 +37,10 @@ func Eligible(ctx context.Context, env operation.Env, target mq.Target, constrai
 	if len(constraints) > 0 {
 		retention = constraints[0].Retention()
 	}
+	target, err := env.WithPromises(ctx, target)
+	if err != nil {
+		return result, err
+	}
 	snap, err := env.Snapshot(ctx, target, retention)
 	if err != nil {
 		return result, err
@@ -51,11 +56,7 @@ func Eligible(ctx context.Context, env operation.Env, target mq.Target, constrai
 		result.Reason = misplaced[0].Message
 		return result, nil
 	}
-	constraints = slices.Clone(constraints)
-	for i := range constraints {
-		constraints[i].Rule.LacksWindow = target.LacksWindow
-	}
-	result.Eligible, result.Reason = guard.IsEligible(snap, constraints, segment)
+	result.Eligible, result.Reason = guard.IsEligible(snap, withWindowRules(constraints, target, snap.Inventories), segment)
 	if !result.Eligible {
 		return result, nil
 	}
@@ -72,6 +73,20 @@ func Eligible(ctx context.Context, env operation.Env, target mq.Target, constrai
 		result.Reason = doubt.Error()
 	}
 	return result, nil
+}
+
+// withWindowRules returns the constraints with what a missing recovery window, or a promise, adds to them.
+func withWindowRules(constraints []Constraint, target mq.Target, inventories []recovery.Inventory) []Constraint {
+	constraints = slices.Clone(constraints)
+	var stated time.Duration
+	for i, c := range constraints {
+		constraints[i].Rule.LacksWindow = target.LacksWindow
+		stated = max(stated, c.Rule.RecoveryWindow)
+	}
+	if cutoff := recovery.CutoffOf(inventories, stated); cutoff.IsPromised() && len(constraints) > 0 {
+		constraints = append(constraints, constraints[0].ForPromise(cutoff.Window))
+	}
+	return constraints
 }
 
 // maxClockSkew is how far a target's clock may be ahead of this machine's.

@@ -3,6 +3,7 @@ package run
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/platform"
@@ -11,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -26,6 +28,9 @@ type job struct {
 	// The last ones may be only for a recovery window.
 	constraints []Constraint
 	windows     []WindowTask // of the other tasks in mode plan, if they bind; see [Config.Windows]
+
+	// statedWindow is the longest recovery window of the policies that bind it, without any promise.
+	statedWindow time.Duration
 
 	pluginErr error      // why its plugin is unusable, or nil
 	kinds     []sdk.Kind // that its plugin declares
@@ -50,6 +55,13 @@ func (j job) traits() platform.Traits { return j.driver().Traits() }
 
 // retention returns what the job's own task keeps.
 func (j job) retention() platform.Retention { return j.constraints[0].Retention() }
+
+// pluginRule returns the rule by which the job's plugin plans.
+func (j job) pluginRule() recovery.RetentionRule {
+	rule := j.retention().Rule
+	rule.LacksWindow = j.keepsWholeLog()
+	return rule
+}
 
 // guarded returns what the guard knows of the job.
 func (j job) guarded() guard.Task {
@@ -91,6 +103,7 @@ func (r *runner) newJob(target mq.Target, policy policies.Policy, task policies.
 	if r.Windows != nil {
 		j.obey(r.Windows(target))
 	}
+	j.statedWindow = j.keptWindow()
 	if target.LacksWindow && !r.showsWithoutWindow(j) {
 		j.keepWholeLog()
 	}

@@ -18,18 +18,15 @@ import (
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// observeLog adds the agent's own snapshot to a proposal that needs one, with the doubts that
-// arise from it. The snapshot is made of the responses that the plugin has received, so no query
-// is sent twice.
-func (r *runner) observeLog(ctx context.Context, j job, p proposal, cache *querycache.Cache, shared *targetState) (proposal, error) {
-	hasHold := slices.ContainsFunc(p.Plan.Decision.Managers, func(m recovery.ManagerDecision) bool { return m.Inventory.Requires(recovery.Hold) })
-	if !j.guarded().NeedsSnapshot(p.Plan.Actions...) && j.window() == 0 && !j.keepsLongerWindow() && !hasHold {
-		return p, nil
-	}
-	snap, err := r.snapshotWithPromises(ctx, j, cache.View())
-	if err != nil {
-		return proposal{}, err
-	}
+// needsSnapshot reports whether the agent must observe the log itself, to check a plan of the job or to
+// record what it has seen.
+func (j job) needsSnapshot(plan sdk.Plan) bool {
+	hasHold := slices.ContainsFunc(plan.Decision.Managers, func(m recovery.ManagerDecision) bool { return m.Inventory.Requires(recovery.Hold) })
+	return j.guarded().NeedsSnapshot(plan.Actions...) || j.task.UsesStrategy() && max(j.keptWindow(), j.target.RecoveryWindow) > 0 || hasHold
+}
+
+// observeLog adds the agent's own snapshot to a proposal, with the doubts that arise from it.
+func (r *runner) observeLog(ctx context.Context, j job, p proposal, snap snapshot.Snapshot, cache *querycache.Cache, shared *targetState) (proposal, error) {
 	p.Plan.Decision = withSharedSegments(p.Plan.Decision, snap.Inventories)
 	if !j.task.IsCustom() {
 		p.snapshotFindings = r.copyChecker(j).Findings(ctx, snap)
@@ -139,8 +136,8 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	return nil
 }
 
-// writeSidecar brings the file beside the log up to date.
-func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot, actions []sdk.Action) error {
+// writeSidecar brings the file beside the log up to date. state is the result of [runner.recordPromise].
+func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot, actions []sdk.Action, state *ledger.WindowState) error {
 	if snap.NotLocal != "" || !snap.HasSegments() {
 		return nil
 	}
@@ -150,8 +147,10 @@ func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot
 		observation.Lineage = snap.Lineage
 		observation.Reverted = snap.Reverted
 		s.Observe(observation)
-		if released := snap.Inventories[0].Backups.ReleasedBy(j.keptWindow()); !released.IsZero() {
-			s.ReleasedBefore = released.UTC()
+		if state != nil {
+			history := snap.Inventories[0].Backups
+			s.ReleasedBefore = history.ReleasedBy(j.keptWindow()).UTC()
+			s.Share(*state, history.Now)
 		}
 		if archives && s.Lineage != "" && !slices.Contains(s.Runs, r.ID) {
 			s.Runs = append(s.Runs, r.ID)

@@ -40,6 +40,11 @@ type Config struct {
 	// Windows returns the tasks in mode plan whose recovery windows bind the other tasks on a
 	// target. It may be nil.
 	Windows func(mq.Target) []WindowTask
+	// ConfiguredWindow returns the recovery window by which the configuration binds a target, without the
+	// files that --policy names. It returns false if none is stated. It may be nil.
+	ConfiguredWindow func(mq.Target) (time.Duration, bool)
+	// SourceArgs are the flags with which a command finds the targets, if they are not configured.
+	SourceArgs []string
 	// Editor writes the instructions for the edits that the run advises.
 	Editor editor.Editor
 	// Prunes returns the value of record.Target.Prunes for a task. It may be nil.

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
+	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
@@ -33,6 +34,7 @@ type proposal struct {
 
 	storeRoomFindings []finding.Finding // say that the copies of the plan do not fit in the store
 
+	cutoff           recovery.Cutoff      // by which the plan was made; see [job.keeping]
 	inventories      []recovery.Inventory // as observed, even if the guard must not use them
 	isWindows        bool
 	snapshotFindings []finding.Finding
@@ -46,11 +48,15 @@ type proposal struct {
 func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
 	ctx = j.expectQueries(ctx)
 	err = shared.observe(ctx, r.envFor(j), j, func(cache *querycache.Cache) (err error) {
-		p, err = r.planJob(ctx, j, cache)
+		var snap *snapshot.Snapshot
+		p, snap, err = r.planWithPromises(ctx, j, cache)
 		if err != nil {
 			return err
 		}
-		p, err = r.observeLog(ctx, j, p, cache, shared)
+		j = j.keeping(p.cutoff)
+		if snap != nil {
+			p, err = r.observeLog(ctx, j, p, *snap, cache, shared)
+		}
 		if err != nil {
 			return err
 		}
@@ -68,6 +74,26 @@ func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p pro
 		return proposal{}, context.Cause(ctx)
 	}
 	return p, err
+}
+
+// planWithPromises returns the plan of a job, and the agent's own snapshot if it needs one. The snapshot is
+// made of the responses that the plugin has received, so no query is sent twice. If it shows that a promise
+// binds, the plugin plans again from the same responses.
+func (r *runner) planWithPromises(ctx context.Context, j job, cache *querycache.Cache) (proposal, *snapshot.Snapshot, error) {
+	p, err := r.planJob(ctx, j, cache)
+	if err != nil || !j.needsSnapshot(p.Plan) {
+		return p, nil, err
+	}
+	snap, err := snapshot.Take(ctx, cache.View(), j.target, j.retention())
+	if err != nil {
+		return proposal{}, nil, err
+	}
+	cutoff := recovery.CutoffOf(snap.Inventories, j.statedWindow)
+	if bound := j.keeping(cutoff); bound.window() > j.window() {
+		p, err = r.planJob(ctx, bound, cache)
+	}
+	p.cutoff = cutoff
+	return p, &snap, err
 }
 
 // planJob returns the plan of a job, not yet checked.

@@ -312,9 +312,8 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	}
 	j.request = sdk.Request{
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),
-		Config: config, Retention: j.retention().Rule, Store: j.task.Store,
+		Config: config, Retention: j.pluginRule(), Store: j.task.Store,
 	}
-	j.request.Retention.LacksWindow = j.keepsWholeLog()
 	if name, ok := j.task.Script(); ok {
 		j.request.Program, err = r.checkScript(name, j.task)
 		if err != nil {

@@ -84,7 +84,7 @@ func (r *runner) previewJobs(ctx context.Context, results []result, cache *query
 func (r *runner) withPreview(ctx context.Context, res result, followsMove bool, cache *querycache.Cache) result {
 	plan := res.dryPlan
 	if followsMove && len(plan.snapshot.Inventories) == 0 && mayRemoveByOptIn(res.job) {
-		snap, err := r.snapshotWithPromises(ctx, res.job, cache.View()) // from the plugin's responses
+		snap, err := snapshot.Take(ctx, cache.View(), res.job.target, res.job.retention()) // from the plugin's responses
 		if err != nil {
 			res = r.newResult(res.job)
 			res.end(ctx, err)

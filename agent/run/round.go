@@ -26,16 +26,17 @@ func (r *runner) newRound(ctx context.Context, j job, p proposal, checked guard.
 	round.Observed = cmp.Or(round.Observed, p.observed)
 	round.IsWindows = p.isWindows
 	round.Unanswered = p.unanswered
-	round.Recovery.Window = windowRecord(j, p.Snapshot)
+	round.Recovery.Window = r.windowRecord(ctx, j, p)
+	round.Recovery.KeptSince = keptSince(j, p.Snapshot)
 	round.Copying = j.copying
 	if r.isRecorded {
 		round.Stores = r.storesOf(j, p.Snapshot, checked)
 	}
 
 	deferred := j.withWindowRemedy(checked.Deferred, round)
-	round.Findings = slices.Concat(checked.Refusals, p.snapshotFindings, j.completeFindings(plan.Findings, plan.Decision.Findings), deferred)
+	round.Findings = slices.Concat(checked.Refusals, p.snapshotFindings, j.completeFindings(plan.Findings, plan.Decision.Findings), deferred, r.promiseFindings(ctx, j, p))
 	round.Findings = r.withMissingWindow(ctx, j, round.Findings, p.inventories)
-	round.Findings = r.withWayToGiveUp(j, round.Findings, p.Snapshot.Inventories)
+	round.Findings = r.withWayToGiveUp(ctx, j, round.Findings, p.Snapshot.Inventories)
 
 	var ofStore []finding.Finding
 	if slices.ContainsFunc(plan.Actions, isArchive) {

@@ -23,6 +23,11 @@ func (r *runner) runTask(ctx context.Context, res *result, shared *targetState) 
 	if res.job.pluginErr != nil {
 		return res.job.pluginErr
 	}
+	target, err := r.WithPromises(ctx, res.job.target)
+	if err != nil {
+		return err
+	}
+	res.job.target = target
 	firstRun, err := r.firstRunFindings(ctx, res.job)
 	if err != nil {
 		return err
@@ -45,11 +50,16 @@ func (r *runner) planTask(ctx context.Context, res *result, shared *targetState,
 		return err
 	}
 
+	j = j.keeping(proposed.cutoff)
+
 	// Guard: a pure function decides what may be performed.
 	checked := j.check(proposed, shared).Block(firstRun...)
 
 	round := r.newRound(ctx, j, proposed, checked)
 	if err := interruption(ctx); err != nil {
+		return err
+	}
+	if err := r.recordPromiseOfScripts(ctx, j, proposed, round); err != nil {
 		return err
 	}
 	res.notePlan(j, proposed)
@@ -109,6 +119,7 @@ func (t *lockedTask) performRounds(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		j = j.keeping(proposed.cutoff)
 		round := t.runner.newRound(ctx, j, proposed, checked)
 		if err := interruption(ctx); err != nil {
 			return err
@@ -155,7 +166,7 @@ func (t *lockedTask) planRound(ctx context.Context, j job) (proposal, guard.Resu
 		if err != nil {
 			return proposal{}, guard.Result{}, err
 		}
-		checked := j.check(proposed, t.shared).Block(t.runner.configFindings(j)...)
+		checked := j.keeping(proposed.cutoff).check(proposed, t.shared).Block(t.runner.configFindings(j)...)
 		if !t.needsTurn(checked) {
 			return proposed, checked, nil
 		}

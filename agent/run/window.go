@@ -6,7 +6,6 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
@@ -71,14 +70,13 @@ func (j job) retentionWithKeptWindow() platform.Retention {
 }
 
 // lossesOfKeptWindow reports the log that a window has lost, unless the plan reports the loss
-// already. The plugin knows neither the windows of other tasks, nor the promises that another host
-// has ended.
+// already. The plugin knows only the window of its own task.
 func lossesOfKeptWindow(j job, plan sdk.Plan, snap snapshot.Snapshot) []finding.Finding {
+	if !j.keepsLongerWindow() {
+		return nil
+	}
 	var losses []finding.Finding
 	for _, inv := range snap.Inventories {
-		if !j.keepsLongerWindow() && (j.window() == 0 || !inv.Backups.HasRenewedPromises) {
-			continue
-		}
 		loss, isLost := inv.WindowLoss(j.keptWindow())
 		isReported := slices.ContainsFunc(slices.Concat(plan.Findings, plan.Decision.Findings), func(f finding.Finding) bool {
 			return f.PreventsRecovery() && (f.Object == "" || f.Object == loss.Object && f.IsLossWithin(j.keptWindow()))
@@ -136,7 +134,9 @@ func (j job) ruleOfAllTasks() recovery.RetentionRule {
 // isAboutBindingWindow reports whether a finding says that a window in mode plan keeps segments.
 func (j job) isAboutBindingWindow(f finding.Finding) bool {
 	return f.Code == finding.OtherPolicyKeeps &&
-		slices.ContainsFunc(j.constraints, func(c Constraint) bool { return c.IsWindowOnly && !c.Rule.LacksWindow && c.Policy == f.Object })
+		slices.ContainsFunc(j.constraints, func(c Constraint) bool {
+			return c.IsWindowOnly && !c.Rule.LacksWindow && !c.IsPromise && c.Policy == f.Object
+		})
 }
 
 // withWindowRemedy returns the findings about deferred segments. If a window in mode plan keeps
@@ -155,13 +155,13 @@ func (j job) withWindowRemedy(deferred []finding.Finding, round account.Round) [
 	return deferred
 }
 
-// recordBackupPoints adds the snapshot to the backup points, and ends the promises that the job
-// need not keep. Points from before a window let it hold sooner.
+// recordBackupPoints adds the snapshot to the backup points, and unmarks as promised those that the
+// job need not keep. Points from before a window let it hold sooner.
 func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Snapshot) error {
-	// A run that knows no window and deletes nothing ends no promise, because the policy that made
+	// A run that knows no window and deletes nothing unmarks no point, because the policy that marked
 	// it may be a file that this run was not given. A log that is read on demand then shows none.
 	mayDelete := r.isApply() && j.task.UsesStrategy() && !j.target.LacksWindow
-	mayHavePromises := j.traits().ReadsLogOnDemand || slices.ContainsFunc(snap.Inventories, hasPromises)
+	mayHavePromises := j.traits().ReadsLogOnDemand || slices.ContainsFunc(snap.Inventories, hasPromisedPoints)
 	if j.keptWindow() == 0 && mayHavePromises && !mayDelete && !snap.Reverted {
 		return nil
 	}
@@ -176,31 +176,19 @@ func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Sn
 	if err != nil {
 		return err
 	}
-	promises, err := r.Ledger.WindowPromises(ctx, j.target.Name)
-	if err != nil {
-		return err
-	}
-	inventories := r.withOwnPromises(j, snap.Inventories, promises)
 	byManager := map[string][]recovery.BackupPoint{}
-	for _, inv := range inventories {
-		if j.traits().ReadsLogOnDemand && inv.Backups.Longest == 0 && len(promises) > 0 {
-			continue // the snapshot lacks the points of these promises
-		}
+	for _, inv := range snap.Inventories {
 		if !slices.Contains(r.Transcripts, j.target.Name) {
 			inv.Backups.Now = now
-		} else if slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return p.At.After(inv.Backups.Now) }) {
-			continue // a newer transcript has been recorded
+		} else if isOutdated(inv) {
+			continue
 		}
-		inv.Backups.Longest = max(inv.Backups.Longest, ledger.LongestPromise(promises)) // other hosts need their points
 		if points, ok := recovery.PointsToRecord(inv, rules); ok || snap.Reverted {
 			byManager[inv.QueueManager] = points
 		}
 	}
 	if len(byManager) == 0 {
 		return nil
-	}
-	if err := r.renewPromise(ctx, j, inventories, byManager, now); err != nil {
-		return err
 	}
 	for _, name := range r.targetsWithLog(j.target) {
 		if err := r.Ledger.RecordBackupPoints(ctx, name, byManager); err != nil {
@@ -210,21 +198,48 @@ func (r *runner) recordBackupPoints(ctx context.Context, j job, snap snapshot.Sn
 	return nil
 }
 
-func hasPromises(inv recovery.Inventory) bool {
+func hasPromisedPoints(inv recovery.Inventory) bool {
 	return slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return p.Promised })
 }
 
-// windowRecord returns the state of the job's recovery window, or nil if it has none.
-func windowRecord(j job, snap snapshot.Snapshot) *record.Window {
-	if j.window() == 0 || snap.IsStandby() {
+// isOutdated reports whether a newer transcript than that of an inventory has been recorded.
+func isOutdated(inv recovery.Inventory) bool {
+	return slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return !p.IsGiveUp && p.At.After(inv.Backups.Now) })
+}
+
+// windowRecord returns the state of the job's recovery window, or of the promise that binds it. It
+// returns nil if there is neither.
+func (r *runner) windowRecord(ctx context.Context, j job, p proposal) *record.Window {
+	rule := j.task.RetentionRule()
+	if p.cutoff.IsPromised() {
+		rule.RecoveryWindow = p.cutoff.Window
+	}
+	if rule.RecoveryWindow == 0 || !j.task.UsesStrategy() || p.Snapshot.IsStandby() {
 		return nil
 	}
-	format := func(t time.Time) string {
-		if t.IsZero() {
-			return ""
-		}
-		return t.Add(time.Second - 1).UTC().Format(time.RFC3339) // an earlier time would promise too much
+	w := recovery.WindowOf(p.Snapshot.Inventories, rule)
+	return &record.Window{
+		Seconds:     int64(rule.RecoveryWindow.Seconds()),
+		UsableSince: formatRoundedUp(w.UsableSince),
+		HoldsFrom:   formatRoundedUp(w.HoldsFrom),
+		Promise:     r.promiseRecord(ctx, j, p),
 	}
-	w := recovery.WindowOf(snap.Inventories, j.task.RetentionRule())
-	return &record.Window{Seconds: int64(j.window().Seconds()), UsableSince: format(w.UsableSince), HoldsFrom: format(w.HoldsFrom)}
+}
+
+// keptSince returns the value of record.Recovery.KeptSince.
+func keptSince(j job, snap snapshot.Snapshot) string {
+	if !j.keepsLongerWindow() {
+		return ""
+	}
+	rule := recovery.RetentionRule{RecoveryWindow: j.keptWindow(), HasStore: true}
+	return formatRoundedUp(recovery.WindowOf(snap.Inventories, rule).UsableSince)
+}
+
+// formatRoundedUp formats a time for a record, or returns "" for the zero time. An earlier time would
+// promise too much.
+func formatRoundedUp(t time.Time) string {
+	if t.IsZero() {
+		return ""
+	}
+	return t.Add(time.Second - 1).UTC().Format(time.RFC3339)
 }

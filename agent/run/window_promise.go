@@ -2,159 +2,141 @@ package run
 
 import (
 	"context"
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
-// promiseMargin is how long after its window the promise of a host that makes no more runs still
-// counts. It allows for weekly runs.
-const promiseMargin = 8 * 24 * time.Hour
+// maxUsualPromise is how long a promise may outlast the stated window without a warning. A longer one
+// is probably a mistyped window.
+const maxUsualPromise = 60 * 24 * time.Hour
 
-// siteWindow returns the recovery window that every task on a target must keep, or 0.
-func (r *runner) siteWindow(target mq.Target) time.Duration {
-	var window time.Duration
-	if r.Windows != nil {
-		window = LongestWindow(r.Windows(target)).Length()
+// keeping returns the job as it is bound by the promise of a cutoff, if that has one. A task that cleans a
+// disk takes the promised window as its own, so that its plugin moves that log to a store, and forecasts
+// the disk with it. On z/OS, a window also changes what notes keep, so the promise is a separate constraint.
+func (j job) keeping(cutoff recovery.Cutoff) job {
+	if !cutoff.IsPromised() || cutoff.Window <= j.keptWindow() {
+		return j
 	}
-	for _, c := range r.Constraints(target) {
-		window = max(window, c.Rule.RecoveryWindow)
+	j.target.RecoveryWindow = max(j.target.RecoveryWindow, cutoff.Window)
+	j.constraints = slices.Clone(j.constraints)
+	if !j.hasLogDisk() {
+		j.constraints = append(j.constraints, j.constraints[0].ForPromise(cutoff.Window))
+		return j
 	}
-	return window
+	j.task.RecoveryWindow = cutoff.Window
+	j.constraints[0].Rule = j.task.RetentionRule()
+	j.request.Target.RecoveryWindow = j.target.RecoveryWindow
+	j.request.Retention = j.pluginRule()
+	return j
 }
 
-func (r *runner) storeLocations() []string {
-	var locations []string
-	for _, s := range r.StoreAccess {
-		locations = append(locations, s.Location)
+// recordPromise renews the promise of the stated window before an apply performs the actions of a round. It
+// returns nil if the round shows too little for that.
+func (r *runner) recordPromise(ctx context.Context, j job, p proposal, actions []sdk.Action, round account.Round) (*ledger.WindowState, error) {
+	inventories := p.Snapshot.Inventories
+	removes := slices.ContainsFunc(actions, j.guarded().IsRemoval)
+	if j.target.LacksWindow || !j.task.UsesStrategy() || !removes && !slices.ContainsFunc(inventories, recovery.Inventory.CanRecordPoints) {
+		return nil, nil //nolint:nilnil // the sidecar then keeps its promises
 	}
-	slices.Sort(locations)
-	return locations
-}
-
-// snapshotWithPromises returns the job's snapshot, with the backup points that any host needs.
-func (r *runner) snapshotWithPromises(ctx context.Context, j job, querier mq.Querier) (snapshot.Snapshot, error) {
-	promises, err := r.Ledger.WindowPromises(ctx, j.target.Name)
+	now, err := r.AgentTime(ctx, j.target)
 	if err != nil {
-		return snapshot.Snapshot{}, err
+		return nil, err
 	}
-	target := j.target
-	if j.traits().ReadsLogOnDemand { // without a window, the points would not be read
-		target.RecoveryWindow = max(target.RecoveryWindow, ledger.LongestPromise(promises))
-	}
-	snap, err := snapshot.Take(ctx, querier, target, j.retention())
-	if err != nil {
-		return snapshot.Snapshot{}, err
-	}
-	snap.Inventories = r.withOwnPromises(j, snap.Inventories, promises)
-	return snap, nil
+	state, err := r.renewPromises(ctx, j, inventories, promisedWindow(j.statedWindow, j, inventories, round), now, removes)
+	return &state, err
 }
 
-// withOwnPromises returns the inventories with all backup points promised that this host, or another
-// with its rules, has promised.
-func (r *runner) withOwnPromises(j job, inventories []recovery.Inventory, promises []ledger.WindowPromise) []recovery.Inventory {
-	for _, p := range promises {
-		if p.Includes(r.Ledger.HostID()) || p.IsFor(r.siteWindow(j.target), r.storeLocations()) {
-			inventories = p.RenewIn(inventories)
-		}
+// recordPromiseOfScripts renews the promise in a recorded run on a transcript. Such a site removes log with
+// printed scripts, so it has no apply that could.
+func (r *runner) recordPromiseOfScripts(ctx context.Context, j job, p proposal, round account.Round) error {
+	inventories := p.Snapshot.Inventories
+	isSound := slices.ContainsFunc(inventories, recovery.Inventory.CanRecordPoints) && !slices.ContainsFunc(inventories, isOutdated)
+	if !r.isRecorded || !slices.Contains(r.Transcripts, j.target.Name) || !j.task.UsesStrategy() || !isSound || r.ConfiguredWindow == nil {
+		return nil
 	}
-	return inventories
+	window, isStated := r.ConfiguredWindow(j.target)
+	if !isStated {
+		return nil
+	}
+	_, err := r.renewPromises(ctx, j, inventories, promisedWindow(window, j, inventories, round), inventories[0].Backups.Now, false /* removes */)
+	return err
 }
 
-// promisedLog returns what a run promises by recording the points, or false if that is nothing.
-func promisedLog(inv recovery.Inventory, points []recovery.BackupPoint, window time.Duration) (ledger.PromisedLog, bool) {
-	first := slices.IndexFunc(points, func(p recovery.BackupPoint) bool { return p.Promised })
-	if first < 0 || window == 0 {
-		return ledger.PromisedLog{}, false
+// promisedWindow returns the stated window, or 0 if the round has reported that the system removes its log
+// too early. The shorter window that the remedy offers must then apply at once.
+func promisedWindow(stated time.Duration, j job, inventories []recovery.Inventory, round account.Round) time.Duration {
+	isAtRisk := slices.ContainsFunc(round.Findings, finding.Finding.IsWindowAtRisk) && j.window() >= stated
+	if isAtRisk || !slices.ContainsFunc(inventories, recovery.Inventory.NeedsWindow) {
+		return 0
 	}
-	log := ledger.PromisedLog{Since: points[first].At}
-	if loss, isLost := inv.WindowLoss(window); isLost {
-		log.Loss = &loss
-		log.UsableSince = recovery.WindowOf([]recovery.Inventory{inv}, recovery.RetentionRule{RecoveryWindow: window, HasStore: true}).UsableSince
-	}
-	return log, true
+	return stated
 }
 
-// renewPromise moves this host to the promise of its present rules, and records there what the run
-// has seen of the queue managers in byManager.
-func (r *runner) renewPromise(ctx context.Context, j job, inventories []recovery.Inventory, byManager map[string][]recovery.BackupPoint, now time.Time) error {
-	host := r.Ledger.HostID()
-	window := r.siteWindow(j.target)
-	stores := r.storeLocations()
-	return r.Ledger.UpdateWindowPromises(ctx, j.target.Name, func(promises []ledger.WindowPromise) []ledger.WindowPromise {
-		own := ledger.WindowPromise{Window: window, Stores: stores, Logs: map[string]ledger.PromisedLog{}}
-		var others []ledger.WindowPromise
-		for _, p := range promises {
-			p = p.Without(host)
-			p.Hosts = slices.DeleteFunc(p.Hosts, func(h ledger.PromisingHost) bool { return now.Sub(h.Renewed) > p.Window+promiseMargin })
-			if p.IsFor(window, stores) {
-				own.Hosts = p.Hosts
-				maps.Copy(own.Logs, p.Logs)
-			} else {
-				others = append(others, p)
-			}
-		}
-		own.Task = j.name()
-		own.Hosts = append(own.Hosts, ledger.PromisingHost{HostID: host, Renewed: now})
-		for _, inv := range inventories {
-			points, isRecorded := byManager[inv.QueueManager]
-			if !isRecorded || inv.MayHideSegments() {
-				continue
-			}
-			delete(own.Logs, inv.QueueManager)
-			if log, ok := promisedLog(inv, points, window); ok {
-				own.Logs[inv.QueueManager] = log
-			}
-		}
-		return append(others, own)
+// renewPromises records a promise. A give-up can be taken back until mqhk removes log, or its log is gone.
+func (r *runner) renewPromises(ctx context.Context, j job, inventories []recovery.Inventory, window time.Duration, now time.Time, removes bool) (ledger.WindowState, error) {
+	return r.Ledger.RenewPromises(context.WithoutCancel(ctx), ledger.Renewal{
+		Targets: r.targetsWithLog(j.target),
+		Seen:    inventories[0].Backups.Promises,
+		Renew: func(promises []recovery.Promise) []recovery.Promise {
+			return recovery.RenewPromises(promises, inventories, window, now)
+		},
+		ActsOnGiveUps: removes || !slices.ContainsFunc(inventories, recovery.Inventory.HasGivenUpLog),
+		Run:           r.ID,
+		By:            r.Owner(),
 	})
 }
 
-// recordRemovals tells the promises of other hosts which log the actions take from them.
-func (r *runner) recordRemovals(ctx context.Context, j job, inventories []recovery.Inventory, actions []sdk.Action) error {
-	if len(inventories) == 0 {
+// promiseRecord describes the promise that binds the job, or returns nil.
+func (r *runner) promiseRecord(ctx context.Context, j job, p proposal) *record.Promise {
+	if !p.cutoff.IsPromised() {
 		return nil
 	}
-	locationOf := map[string]string{}
-	for _, s := range r.StoreAccess {
-		locationOf[s.Name] = s.Location
+	history := p.Snapshot.Inventories[0].Backups
+	// To give up only what the stated window would not keep, there must be a point from before that window.
+	before := history.Now.Add(-j.statedWindow)
+	if _, err := recovery.NewGiveUp(p.Snapshot.Inventories, before, j.statedWindow); err != nil {
+		before = promiseEnd(p)
 	}
-	copiesOf := map[recovery.SegmentID][]string{} // the locations
-	var removed []recovery.SegmentID
-	for _, action := range actions {
-		for offset := range action.Count() {
-			a := action.At(offset)
-			if isArchive(a) {
-				copiesOf[a.Segment] = append(copiesOf[a.Segment], locationOf[a.Store])
-			} else if a.Kind == sdk.KindDelete || a.Kind == sdk.KindMarkArchived {
-				removed = append(removed, a.Segment)
-			}
-		}
+	return &record.Promise{
+		StatedSeconds: int64(j.statedWindow.Seconds()),
+		Before:        formatRoundedUp(promiseEnd(p)),
+		Until:         formatRoundedUp(p.cutoff.Until),
+		GiveUpArgs:    r.giveUpArgs(ctx, j, recovery.FormatGiveUpTime(before)),
 	}
-	if len(removed) == 0 {
+}
+
+// promiseEnd returns the time of the last backup that the binding promise covers.
+func promiseEnd(p proposal) time.Time {
+	if p.cutoff.Promise.IsEnded {
+		return p.cutoff.Promise.At
+	}
+	return p.Snapshot.Inventories[0].Backups.Now
+}
+
+// promiseFindings returns a warning if a promise binds for unusually long.
+func (r *runner) promiseFindings(ctx context.Context, j job, p proposal) []finding.Finding {
+	if !p.cutoff.IsPromised() || !j.task.UsesStrategy() {
 		return nil
 	}
-	for _, inv := range inventories {
-		for _, c := range inv.Copies {
-			copiesOf[c.Segment] = append(copiesOf[c.Segment], locationOf[c.Store])
-		}
-		err := r.RecordRemoval(ctx, j.target, inv, func(stores []string) (recovery.Removal, bool) {
-			isLost := map[recovery.SegmentID]bool{}
-			for _, id := range removed {
-				isLost[id] = !slices.ContainsFunc(copiesOf[id], func(location string) bool { return slices.Contains(stores, location) })
-			}
-			last, ok := inv.LastLostBy(isLost)
-			return recovery.Removal{Segment: last.ID, End: last.To}, ok
-		})
-		if err != nil {
-			return err
-		}
+	now := p.Snapshot.Inventories[0].Backups.Now
+	if !p.cutoff.Until.After(now.Add(j.statedWindow).Add(maxUsualPromise)) {
+		return nil
 	}
-	return nil
+	end := promiseEnd(p)
+	before := recovery.FormatGiveUpTime(end)
+	if !end.Before(now) { // only that ends a promise which no apply has ended yet, or which a wrong clock has dated
+		before = "now"
+	}
+	f := finding.ForTarget(j.target.Name, finding.EarlierWindowBinds, "the recovery window is now %s, but the earlier window of %s keeps the log until %s",
+		humanize.Duration(j.statedWindow), humanize.Duration(p.cutoff.Window), formatRoundedUp(p.cutoff.Until))
+	return []finding.Finding{f.WithRemedy("If the earlier window was a mistake, run `%s`, and then take a new backup at once, unless you have one from after that time. "+
+		"The command gives up every earlier backup that has no note. See docs/guides/backups.md#shorten-the-window.", r.giveUpCommand(ctx, j, before))}
 }

@@ -232,6 +232,23 @@ func (s *Session) bindingWindows(target mq.Target) []run.WindowTask {
 	return slices.DeleteFunc(s.windowTasks(target), func(w run.WindowTask) bool { return w.Length() == 0 || w.Policy.External && hasFileInModeApply })
 }
 
+// statedWindow returns the longest recovery window that binds a target.
+func (s *Session) statedWindow(target mq.Target) time.Duration {
+	window := run.LongestWindow(s.bindingWindows(target)).Length()
+	for _, c := range s.retentionConstraints(target) {
+		window = max(window, c.Rule.RecoveryWindow)
+	}
+	return window
+}
+
+// configuredWindow implements [run.Config.ConfiguredWindow].
+func (s *Session) configuredWindow(target mq.Target) (time.Duration, bool) {
+	configured := &Session{Config: s.Config}
+	target.RecoveryWindow = 0
+	target = configured.withWindows([]mq.Target{target})[0]
+	return configured.statedWindow(target), len(configured.windowTasks(target)) > 0
+}
+
 // withWindows returns the targets with what the policies say about their recovery windows.
 func (s *Session) withWindows(targets []mq.Target) []mq.Target {
 	targets = slices.Clone(targets)

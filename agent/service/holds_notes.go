@@ -29,6 +29,9 @@ type Receipt struct {
 	Notes    []ledger.Note `json:"notes,omitempty"`
 	Ledger   string        `json:"ledger"` // directory or database
 	Warnings []string      `json:"warnings,omitempty"`
+	// UsableSince has, for each target of a give-up, the time after which a backup must have been started
+	// to stay usable.
+	UsableSince map[string]time.Time `json:"usable_since,omitempty"`
 	// Unprotected says why the log that the entry needs can be lost although it was recorded.
 	Unprotected string `json:"unprotected,omitempty"`
 }
@@ -384,7 +387,7 @@ func (s *Service) EndNote(ctx context.Context, source Source, target string, id 
 		for _, n := range before {
 			switch {
 			case !slices.ContainsFunc(selected, n.IsSame):
-			case slices.Contains(after, n):
+			case slices.ContainsFunc(after, func(active ledger.Note) bool { return active.ID == n.ID }):
 				r.warnOfRemainder("note", n.ID, n.Target, all.target)
 			default:
 				r.Notes = append(r.Notes, n)

@@ -20,14 +20,13 @@ func (s *Session) RetentionSettings(target mq.Target) []string {
 			settings = append(settings, fmt.Sprintf("%s = %v", name, value))
 		}
 	}
-	window := run.LongestWindow(s.bindingWindows(target)).Length()
+	window := s.statedWindow(target)
 	for _, policy := range s.knownPolicies() {
 		for _, task := range tasksOn(target, policy) {
 			if policy.ModeOf(task) != policies.Apply || !task.UsesStrategy() {
 				continue
 			}
 			c := run.ConstraintOf(policy, task)
-			window = max(window, c.Rule.RecoveryWindow)
 			add(true, "mode", policies.Apply)
 			for _, setting := range recovery.Settings() {
 				// A limit only postpones a delete, and of the windows only the longest counts.

@@ -312,8 +312,8 @@ type RetiredAgent struct {
 	Unattended []string `json:"unattended"` // its targets that are not retired, and that no running agent has
 }
 
-// RetireAgent removes the stopped and lost agents of a host from the ledger, and ends its promises of
-// a recovery window. It is an error if the ledger has neither.
+// RetireAgent removes the stopped and lost agents of a host from the ledger. It is an error if
+// the ledger has none.
 func (s *Service) RetireAgent(ctx context.Context, host string) (RetiredAgent, error) {
 	result := RetiredAgent{Host: host, Unattended: []string{}}
 	isKnown := false
@@ -334,13 +334,7 @@ func (s *Service) RetireAgent(ctx context.Context, host string) (RetiredAgent, e
 				}
 			}
 		}
-		remaining, err := l.Agents(ctx)
-		if err != nil || slices.ContainsFunc(remaining, func(a ledger.Agent) bool { return a.Host == host }) {
-			return err
-		}
-		hadPromises, err := l.WithdrawPromises(ctx, host)
-		isKnown = isKnown || hadPromises
-		return err
+		return nil
 	})
 	if err == nil && !isKnown {
 		err = InvalidErrorf("the ledger has no stopped or lost agent on %q; mqhk status lists the agents. "+

@@ -34,6 +34,17 @@ func (s Source) selecting(patterns ...string) Selection {
 	return Selection{Source: s, Targets: patterns}
 }
 
+// args returns the flags of a command with this source.
+func (s Source) args() []string {
+	switch {
+	case s.Transcript != "":
+		return []string{"--transcript", s.Transcript}
+	case s.Estate != "":
+		return []string{"--estate", s.Estate}
+	}
+	return nil
+}
+
 // Selection selects policies and targets.
 type Selection struct {
 	Source
@@ -213,7 +224,7 @@ func (s *Session) gateWith(mode connect.Mode, state run.AgentState, sameLogs *op
 		}
 		state.Clock = conn.clock
 		state.ReadsStore = func(ctx context.Context, name string) bool { return s.readsSegmentsIn(ctx, target, name) }
-		state.ReportsClock = target.RecoveryWindow > 0 && !conn.isTranscript
+		state.ReportsClock = !conn.isTranscript
 		state.SameLog = func(ctx context.Context, querier mq.Querier) []string { return sameLogs.Find(ctx, querier, target) }
 		state.Label = ""
 		if target.Manager != "" {
@@ -293,23 +304,25 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			ShowProgress: s.Hooks.Progress,
 		},
 		Config: run.Config{
-			Policies:       s.Policies,
-			Targets:        s.targets.list,
-			Plugins:        pluginStarter{s},
-			Program:        s.registryFor(s.Config).Program,
-			CheckDirectory: s.registryFor(s.Config).CheckDirectory,
-			Sandbox:        s.registryFor(s.Config).SandboxStatus,
-			Constraints:    s.retentionConstraints,
-			Windows:        s.bindingWindows,
-			Editor:         s.editor(),
-			Prunes:         s.announcesPrune,
-			Builtins:       s.Builtins.Names(),
-			HostOf:         s.hostOf,
-			LocalDisks:     s.localDisks,
-			Managed:        s.selection.Source == Source{},
-			PlannedStops:   s.PlannedStops(),
-			StoreAccess:    s.storeAccess,
-			CheckConfig:    s.checkConfig,
+			Policies:         s.Policies,
+			Targets:          s.targets.list,
+			Plugins:          pluginStarter{s},
+			Program:          s.registryFor(s.Config).Program,
+			CheckDirectory:   s.registryFor(s.Config).CheckDirectory,
+			Sandbox:          s.registryFor(s.Config).SandboxStatus,
+			Constraints:      s.retentionConstraints,
+			Windows:          s.bindingWindows,
+			ConfiguredWindow: s.configuredWindow,
+			SourceArgs:       s.selection.Source.args(),
+			Editor:           s.editor(),
+			Prunes:           s.announcesPrune,
+			Builtins:         s.Builtins.Names(),
+			HostOf:           s.hostOf,
+			LocalDisks:       s.localDisks,
+			Managed:          s.selection.Source == Source{},
+			PlannedStops:     s.PlannedStops(),
+			StoreAccess:      s.storeAccess,
+			CheckConfig:      s.checkConfig,
 		},
 		Request: run.Request{RecordLogSpace: true},
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
@@ -19,12 +20,16 @@ const LineageKind = "lineage"
 // an older state. Position, if known, is the highest ID that a note could have had then.
 const RevertedKind = "reverted"
 
-// The kinds of [Observation] for a recovery window.
+// The kinds of [Observation] for a recovery window. A new one has no hyphen, so that it cannot be the name of a
+// plugin's sample.
 const (
 	BackupPointKind   = "backup-point"   // a [recovery.BackupPoint]; on z/OS, Segment is the member
 	PromisedPointKind = "promised-point" // one that is promised
 	ClockKind         = "clock"          // At is the agent's present time
 	ReleasedKind      = "released"       // At is [recovery.BackupHistory.ReleasedBefore]
+	GiveUpPointKind   = "giveup_point"   // the point of a [recovery.GiveUp]
+	GivenUpKind       = "giveup_time"    // At is [recovery.BackupHistory.GivenUpElsewhere]
+	PromiseKind       = "promise"        // a [recovery.Promise]; Position has its seconds, and Segment its state
 	// UnneededKind says that no recovery needed the segment. Only a transcript of 0.1.0 or 0.2.0 has such rows.
 	UnneededKind = "unneeded"
 )
@@ -96,6 +101,9 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 // BackupPointsQuery is the HISTORY query for only the backup points, the known segments and the clock.
 const BackupPointsQuery = "samples " + BackupPointKind + ":all " + PromisedPointKind + ":all " + ClockKind + ":all"
 
+// IsAboutLog reports whether the response to a HISTORY query has the backup points and the promises.
+func IsAboutLog(q mq.Query) bool { return len(q.Selections()) == 0 || q.Text == BackupPointsQuery }
+
 // The kinds of [Observation] that say whose data sets a z/OS catalog lists, and their HISTORY queries.
 const (
 	DeletedLogKind   = "deleted-log" // mqhk has deleted the archive log Segment of the member Library
@@ -108,8 +116,30 @@ const (
 // FromBackupPoint returns the row of a backup point.
 func FromBackupPoint(p recovery.BackupPoint) Observation {
 	o := Observation{At: p.At, Kind: BackupPointKind, Library: p.Library, Segment: p.Segment, Position: p.Position, Lineage: p.Lineage}
-	if p.Promised {
+	switch {
+	case p.IsGiveUp:
+		o.Kind = GiveUpPointKind
+	case p.Promised:
 		o.Kind = PromisedPointKind
+	}
+	return o
+}
+
+// The states of a promise. A promise in any other state is open, because that keeps most log.
+const (
+	promiseOpen    = "open"
+	promiseEnded   = "ended"
+	promiseGivenUp = "given-up" // in the column LINEAGE, beside either of them
+)
+
+// FromPromise returns the row of a promise.
+func FromPromise(p recovery.Promise) Observation {
+	o := Observation{At: p.At.UTC(), Kind: PromiseKind, Segment: promiseOpen, Position: strconv.FormatInt(p.Seconds, 10)}
+	if p.IsEnded {
+		o.Segment = promiseEnded
+	}
+	if p.IsGivenUp {
+		o.Lineage = promiseGivenUp
 	}
 	return o
 }
@@ -127,6 +157,15 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 		h.Now = o.At
 	case BackupPointKind, PromisedPointKind:
 		h.Past = append(h.Past, point)
+	case GiveUpPointKind: // it follows the point before it
+		point.IsGiveUp = true
+		point.Promised = len(h.Past) > 0 && h.Past[len(h.Past)-1].Promised
+		h.Past = append(h.Past, point)
+	case GivenUpKind:
+		h.GivenUpElsewhere = o.At
+	case PromiseKind:
+		seconds, _ := strconv.ParseInt(o.Position, 10, 64) // a window of 0 binds nothing
+		h.Promises = append(h.Promises, recovery.Promise{Seconds: seconds, At: o.At, IsEnded: o.Segment == promiseEnded, IsGivenUp: o.Lineage == promiseGivenUp})
 	case UnneededKind: // the recovery points were after the segment, so to keep it is safe
 		h.Past = slices.DeleteFunc(h.Past, func(p recovery.BackupPoint) bool { return p.At.Equal(o.At) })
 		h.Past = append(h.Past, point)
@@ -184,26 +223,31 @@ func DecodeHistory(body []byte) iter.Seq2[Observation, error] {
 	}
 }
 
-// WithBackupPoints returns a HISTORY response with the rows of a response to [BackupPointsQuery].
-// It returns history unchanged if that has backup points, or if either is invalid.
+// WithBackupPoints returns a HISTORY response with the rows of a response to [BackupPointsQuery]. If
+// history has backup points of its own, only the promises are added. If either is invalid, nothing is.
 func WithBackupPoints(history, points []byte) []byte {
-	var rows []Observation
+	var added, rows []Observation
 	for row, problem := range DecodeHistory(points) {
 		if problem != nil {
 			return history
 		}
-		rows = append(rows, row)
+		added = append(added, row)
 	}
-	if len(rows) == 0 {
+	if len(added) == 0 {
 		return history
 	}
+	hasPoints := false
 	for row, problem := range DecodeHistory(history) {
-		if problem != nil || row.Kind == BackupPointKind || row.Kind == PromisedPointKind || row.Kind == UnneededKind {
+		if problem != nil {
 			return history
 		}
+		hasPoints = hasPoints || row.Kind == BackupPointKind || row.Kind == PromisedPointKind || row.Kind == UnneededKind
 		rows = append(rows, row)
 	}
-	return EncodeHistory(slices.Values(rows))
+	if hasPoints {
+		added = slices.DeleteFunc(added, func(o Observation) bool { return o.Kind != PromiseKind })
+	}
+	return EncodeHistory(slices.Values(append(added, rows...)))
 }
 
 // timeCache remembers the last time, which consecutive rows often share.

@@ -11,7 +11,10 @@ type BackupPoint struct {
 	At time.Time `json:"at"` // by the agent's clock
 	// Promised is set once a recorded run has reported these backups as usable, and until they
 	// leave the window. Only the loss of their log is an alarm; mqhk may have deleted that of others.
+	// Unlike a [Promise], it keeps no log on the system, and a dry run sets it too.
 	Promised bool `json:"promised,omitzero"`
+	// IsGiveUp is set for the point of a [GiveUp]. The backups of all earlier points are given up.
+	IsGiveUp bool `json:"-"`
 
 	// With these, the platform's observer finds the point again. Position is a file time for an
 	// extent, and the attach time of a receiver. On z/OS it is an RBA, and Segment is the member.
@@ -34,8 +37,11 @@ type BackupHistory struct {
 	Longest time.Duration
 	// ReleasedBefore is the time of the newest point from which any host has kept a window.
 	ReleasedBefore time.Time
-	// HasRenewedPromises is set if [BackupHistory.WithPromisesSince] has changed a point.
-	HasRenewedPromises bool `json:"-"`
+	// Promises has those of the ledger, and those of the file beside the log.
+	Promises []Promise
+	// GivenUpElsewhere is the time before which a host with another ledger has given up the backups. It
+	// explains why their log is gone, but releases none.
+	GivenUpElsewhere time.Time
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
 	IsDormant bool
 	// Switches has, on z/OS, the time at which the first segment began, and then the time at which
@@ -82,32 +88,23 @@ func (h BackupHistory) windowStart(window time.Duration) (int, bool) {
 	return 0, false
 }
 
-// ReleasedBy returns the value of ReleasedBefore once this host has deleted under a window.
+// ReleasedBy returns the value of ReleasedBefore once this host has deleted under the window that binds.
+// Without a window, that value matters only to a host that has made a promise.
 func (h BackupHistory) ReleasedBy(window time.Duration) time.Time {
-	start, known := h.windowStart(window)
-	isWrong := h.ReleasedBefore.After(h.Now)
-	if window > 0 && known && (isWrong || h.Past[start].At.After(h.ReleasedBefore)) {
-		return h.Past[start].At
+	var released time.Time
+	if start, known := h.windowStart(window); window > 0 && known {
+		released = h.Past[start].At
+	} else if window == 0 && len(h.Promises) > 0 {
+		released = h.Now
 	}
-	return h.ReleasedBefore
+	if isWrong := h.ReleasedBefore.After(h.Now); isWrong && !released.IsZero() {
+		return released
+	}
+	return later(h.ReleasedBefore, released)
 }
 
-// keptFrom returns the position from which a window keeps the log. That is all of it while it is
-// unknown where the window begins.
-func (h BackupHistory) keptFrom(window time.Duration) Position {
-	if window <= 0 {
-		return AfterLog
-	}
-	start, known := h.windowStart(window)
-	if !known {
-		return 0
-	}
-	from := AfterLog
-	for _, p := range h.Past[start:] {
-		from = min(from, p.KeepFrom)
-	}
-	return from
-}
+// keptFrom returns the position from which the window that binds keeps the log.
+func (h BackupHistory) keptFrom(window time.Duration) Position { return h.cutoffAt(window).From }
 
 // TimeUntilWindowGrows returns how long it takes until a window keeps more log than now, if no run
 // records a point meanwhile. The time since the last point then becomes an unusual gap, which does not
@@ -125,27 +122,31 @@ func (h BackupHistory) TimeUntilWindowGrows(window time.Duration) (time.Duration
 	return gapBegins.Sub(h.Now), true
 }
 
-// NeededFrom returns the position from which the window of any task may need the log, for the
-// operations that have no rule, such as a prune or a restore. It is 0 if they may need all of it,
-// and beyond any segment if they need none. A promise counts until a run ends it, even if the
-// policies have changed or are unreadable.
+// NeededFrom returns the position from which the window of any task, or a promise, may need the log. It is
+// for the operations that have no rule, such as a prune or a restore. It is 0 if they may need all log, and
+// beyond any segment if they need none. A backup that was reported as usable counts until a run ends that,
+// even if the policies have changed or are unreadable.
 func (h BackupHistory) NeededFrom() Position {
-	return min(h.keptFrom(h.Longest), h.PromisedFrom())
+	return min(h.Cutoff(h.Longest).From, h.PromisedFrom())
 }
 
 // NeedsWholeLog reports whether it is unknown where the longest window begins.
 func (h BackupHistory) NeedsWholeLog() bool {
-	_, known := h.windowStart(h.Longest)
-	return h.Longest > 0 && !known
+	c := h.Cutoff(h.Longest)
+	return c.Window > 0 && !c.isKnown
 }
 
-// PromisedFrom is like NeededFrom for only the backups that have been reported as usable.
+// PromisedPoints returns the points of the backups that have been reported as usable, and not given up.
+func (h BackupHistory) PromisedPoints() []BackupPoint {
+	first, _ := h.lastGiveUp()
+	return slices.DeleteFunc(slices.Clone(h.Past[first:]), func(p BackupPoint) bool { return !p.Promised })
+}
+
+// PromisedFrom is like NeededFrom for only the [BackupHistory.PromisedPoints].
 func (h BackupHistory) PromisedFrom() Position {
 	from := AfterLog
-	for _, p := range h.Past {
-		if p.Promised {
-			from = min(from, p.KeepFrom)
-		}
+	for _, p := range h.PromisedPoints() {
+		from = min(from, p.KeepFrom)
 	}
 	return from
 }
@@ -178,16 +179,12 @@ func (h BackupHistory) all() []BackupPoint {
 // all tasks that constrain it. It must be recorded before anything is deleted under these rules.
 // It returns false if the observation is too doubtful to replace the recorded points.
 func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) {
-	points := inv.Backups.all()
-	if !inv.canRecordPoints() {
+	if !inv.CanRecordPoints() {
 		return nil, false
 	}
-	var window time.Duration
-	for _, rule := range rules {
-		if why, _, _ := inv.windowObstacle(rule); why == "" {
-			window = max(window, rule.RecoveryWindow)
-		}
-	}
+	inv.Backups = inv.Backups.withoutGiveUps() // they are stored apart, and may be taken back
+	points := inv.Backups.all()
+	window := inv.LongestWindowThatHolds(rules)
 	firstIn := func(window time.Duration) int {
 		if window == 0 {
 			return len(points)
@@ -196,7 +193,7 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 		return start
 	}
 	firstPromised := firstIn(window)
-	start := firstIn(max(window, inv.Backups.Longest)) // a prune needs the start of every window
+	start := firstIn(max(window, inv.Backups.Cutoff(inv.Backups.Longest).Window)) // a prune needs the start of every window
 
 	d := newDecider(inv, RetentionRule{})
 	firstUsable := d.firstUsablePoint(points)
@@ -208,10 +205,25 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 			kept = append(kept, p)
 		}
 	}
+	if firstUsable == len(points)-2 { // the advice after a loss names that point
+		return kept, true
+	}
 	return withoutRedundantPoint(kept), true
 }
 
-func (inv Inventory) canRecordPoints() bool {
+// LongestWindowThatHolds returns the longest recovery window of the rules that this log can keep.
+func (inv Inventory) LongestWindowThatHolds(rules []RetentionRule) time.Duration {
+	var window time.Duration
+	for _, rule := range rules {
+		if why, _, _ := inv.windowObstacle(rule); why == "" {
+			window = max(window, rule.RecoveryWindow)
+		}
+	}
+	return window
+}
+
+// CanRecordPoints reports whether the observation is sound enough to be recorded as a backup point.
+func (inv Inventory) CanRecordPoints() bool {
 	return inv.Backups.isPresentKnown() && !slices.ContainsFunc(inv.Findings, blocksDeletion)
 }
 

@@ -14,7 +14,9 @@
 // and [PlanReclaim] shows how much space weaker rules would free.
 //
 // mqhk cannot see the site's backups. A recovery window keeps the log of all that were started
-// within some time, from the last [BackupPoint] that a run recorded before that time.
+// within some time, from the last [BackupPoint] that a run recorded before that time. An
+// apply makes its window a [Promise], which a shorter window does not take back. Only a [GiveUp]
+// releases the log of a backup sooner. [BackupHistory.Cutoff] combines the three.
 //
 // The package does no I/O and reads no clock. The packages under core/observe put the
 // segments in order and locate the recovery points beforehand.

@@ -49,8 +49,7 @@ func (d *decider) window() Window {
 	if why, _, _ := d.windowObstacle(d.rule); why != "" || d.MayHideSegments() {
 		return w
 	}
-	start, _ := d.Backups.windowStart(w.Length)
-	for _, p := range points[max(start, d.firstUsablePoint(points)):] {
+	for _, p := range points[max(d.Backups.cutoffAt(w.Length).first, d.firstUsablePoint(points)):] {
 		if p.At.After(now) { // a clock was wrong
 			continue
 		}
@@ -124,9 +123,10 @@ func (inv Inventory) StoredWindow() []Segment {
 // WindowGap reports whether a promised backup has lost part of its log. If so, it returns a segment
 // in the newest gap, and the segment that follows the gap.
 func (inv Inventory) WindowGap() (lost, next SegmentID, isLost bool) {
-	d := newDecider(inv, RetentionRule{RecoveryWindow: inv.Backups.Longest})
+	window := CutoffOf([]Inventory{inv}, inv.Backups.Longest).Window
+	d := newDecider(inv, RetentionRule{RecoveryWindow: window})
 	gap := d.lastGap()
-	if inv.Backups.Longest == 0 || d.MayHideSegments() || gap+1 == len(inv.Segments) || inv.Segments[gap+1].State.IsExtra() {
+	if window == 0 || d.MayHideSegments() || gap+1 == len(inv.Segments) || inv.Segments[gap+1].State.IsExtra() {
 		return SegmentID{}, SegmentID{}, false
 	}
 	point, isBroken := d.brokenPromise(gap)
@@ -210,30 +210,6 @@ func (inv Inventory) WindowLoss(window time.Duration) (finding.Finding, bool) {
 	return newDecider(inv, RetentionRule{RecoveryWindow: window}).windowLoss()
 }
 
-// WindowAfterLoss returns the longest recovery window under which a run ends the promise for all the
-// backups that have lost log inside the given window. It is 0 if only backups from now on are usable.
-// It returns false if there is no loss, or if no window would do that.
-func WindowAfterLoss(inventories []Inventory, window time.Duration) (time.Duration, bool) {
-	var lengths []time.Duration
-	for _, inv := range inventories {
-		if _, isLost := inv.WindowLoss(window); !isLost {
-			continue
-		}
-		points := inv.Backups.all()
-		first := newDecider(inv, RetentionRule{}).firstUsablePoint(points)
-		if first == len(points) || !inv.canRecordPoints() {
-			return 0, false
-		}
-		// These ages can be less than the clock says, but they decide where a window begins.
-		ages := append(inv.Backups.ages(), 0) // the last is that of the present point
-		lengths = append(lengths, ages[first])
-	}
-	if len(lengths) == 0 {
-		return 0, false
-	}
-	return slices.Min(lengths), true
-}
-
 // windowLoss returns the finding for the rule's window, or false. Its measurement is the age of the
 // oldest backup that is still usable, so that a shorter window can tell that it has lost nothing.
 func (d *decider) windowLoss() (finding.Finding, bool) {
@@ -264,17 +240,12 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 		what, humanize.Duration(d.rule.RecoveryWindow), why, point.At.UTC().Format(time.RFC3339)).
 		WithMeasurement(usableFor.Truncate(time.Second).Seconds(), finding.Seconds).
 		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see %s.", page)
-	return d.asWindowLoss(f), true
-}
-
-// asWindowLoss returns f with the object that every report of a window's loss in this log has.
-func (inv Inventory) asWindowLoss(f finding.Finding) finding.Finding {
 	f = f.About(finding.RecoveryWindow)
 	f.BlocksDeletion = false
-	if inv.SegmentKind == LogDataSets {
-		f.Object = inv.QueueManager
+	if d.SegmentKind == LogDataSets {
+		f.Object = d.QueueManager
 	}
-	return f
+	return f, true
 }
 
 // brokenPromise returns the newest promised point in the window whose log is incomplete. gap is
@@ -282,9 +253,10 @@ func (inv Inventory) asWindowLoss(f finding.Finding) finding.Finding {
 func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 	history := d.Backups
 	begin := history.Now.Add(-d.rule.RecoveryWindow)
-	points := history.all()
+	giveUp, _ := history.lastGiveUp()
+	points := history.all()[giveUp:]
 	for i, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
-		if !p.Promised {
+		if !p.Promised || p.At.Before(history.GivenUpElsewhere) {
 			continue
 		}
 		if p.At.After(begin) {
@@ -298,7 +270,7 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 		// its hosts must share a ledger. There, if runs were missed, log that ended before the window
 		// began may have expired rightly.
 		missedRuns := points[i+1].At.Sub(p.At) > maxUsualGap
-		wasReleased := history.ReleasedBefore.After(p.At) && history.ReleasedBefore.Before(points[i+1].At)
+		wasReleased := history.ReleasedBefore.After(p.At) && !history.ReleasedBefore.After(points[i+1].At)
 		mayBeReleased := wasReleased || missedRuns && d.endedBeforeWindow(gap)
 		isKeptByAll := gap >= 0 && d.Segments[gap].To >= points[i+1].KeepFrom
 		return p, isKeptByAll || !mayBeReleased
@@ -337,11 +309,12 @@ func (d *decider) newWindowRange() windowRange {
 	if d.Remover == ByManager {
 		window = 0
 	}
+	cutoff := d.Backups.cutoffAt(window)
 	text := fmt.Sprintf("needed for the backups of the last %s", humanize.Duration(window))
-	if _, known := d.Backups.windowStart(window); !known {
+	if !cutoff.isKnown {
 		text = "may be " + text + "; mqhk has no run from the start of that time"
 	}
-	return windowRange{d.Backups.keptFrom(window), Verdict{Keep, ReasonWindow, text}}
+	return windowRange{cutoff.From, Verdict{Keep, ReasonWindow, text}}
 }
 
 func (r windowRange) includes(s *Segment) bool { return r.from != AfterLog && s.To >= r.from }

@@ -138,7 +138,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 			validity = task.validity(t.At, minAge)
 		}
 		t.Expires = t.At.Add(validity)
-		t.OvertakenBy = overtakenBy(t, tasks, f.runsByTask[target.Name])
+		t.KeptSince = keptByLaterApplies(t.Name, f.runsByTask[target.Name])
 		e.Tasks = append(e.Tasks, t)
 
 		if task.warningPercent > 0 && (e.WarningPercent == 0 || task.warningPercent < e.WarningPercent) {
@@ -175,6 +175,9 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.Recoverability = runs.last.recoverable
 	t.Stores = runs.last.stores
 	t.ReportedWindow = runs.last.window
+	if w := t.ReportedWindow; w.IsPromisedAt(e.Now) {
+		t.Window = max(t.Window, w.Length())
+	}
 	if runs.success.orZero().recoverable != monitor.NotAssessed { // a plugin may answer without declaring it
 		t.ReportsRecovery = true
 	}

@@ -92,15 +92,15 @@ type Fleet struct {
 	listings      map[string]int64                  // the row of the last run that could list a store
 	leases        map[[2]string]ledger.ExpiredLease // by target and task
 	watches       map[string]record.Watch           // by target
-	promises      map[string][]ledger.WindowPromise // likewise
-	agentRules    map[string][]agentRules           // likewise
-	tasks         []expectedTask
-	stores        []monitor.Store
-	stateDisk     disk.Disk            // at the last status
-	clocks        map[string]time.Time // see Config.Clocks
-	surveyed      time.Time            // when tasks, stores and clocks were read
-	targets       []*Target
-	evaluated     time.Time // when targets was derived; zero if it is out of date
+
+	agentRules map[string][]agentRules // likewise
+	tasks      []expectedTask
+	stores     []monitor.Store
+	stateDisk  disk.Disk            // at the last status
+	clocks     map[string]time.Time // see Config.Clocks
+	surveyed   time.Time            // when tasks, stores and clocks were read
+	targets    []*Target
+	evaluated  time.Time // when targets was derived; zero if it is out of date
 }
 
 // New returns a Fleet. l is nil if there is no ledger yet.
@@ -110,7 +110,7 @@ func New(l *ledger.Ledger, config Config) *Fleet {
 		ledger: l, host: host, config: config, loaded: l == nil, reading: semaphore.NewWeighted(1),
 		runsByTask: map[string]map[string]*taskRuns{}, verifications: map[string]map[string]logged{}, listings: map[string]int64{},
 		prunes: map[string]map[string]int64{}, retiredPrunes: map[string]int64{}, freed: map[string]freedLog{},
-		watches: map[string]record.Watch{}, promises: map[string][]ledger.WindowPromise{},
+		watches: map[string]record.Watch{},
 	}
 }
 
@@ -209,14 +209,9 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err != nil {
 		return err
 	}
-	promises, err := f.ledger.AllWindowPromises(ctx)
-	if err != nil {
-		return err
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.watches = watches
-	f.promises = promises
 	f.agentRules = rulesByTarget(agents)
 	s.hasWatches = true
 	f.loaded = true

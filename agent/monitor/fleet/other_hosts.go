@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
@@ -72,75 +71,4 @@ func describeSettings(own, differing []string) string {
 		}
 	}
 	return cmp.Or(strings.Join(slices.Compact(parts), ", "), "no such task")
-}
-
-// isOwnPromise reports whether a promise is that of the present configuration.
-func isOwnPromise(p ledger.WindowPromise, e monitor.Evidence) bool {
-	task, _ := e.WindowTask()
-	var locations []string
-	for _, s := range e.Stores {
-		locations = append(locations, s.Location)
-	}
-	return p.IsFor(task.Window, locations)
-}
-
-// addPromisedLosses adds the losses that the promise of this host's window has recorded. The newest
-// run may be one of a host with other rules, which does not see them. The promise then takes the
-// place of that run's report in e.
-func (f *Fleet) addPromisedLosses(t *Target, e *monitor.Evidence) {
-	if e.Watch.Retired != nil || e.Watch.Standby || t.Successor != "" { // no run could end them
-		return
-	}
-	task, _ := e.WindowTask()
-	isAffected := false
-	for _, promise := range f.promises[t.Name] {
-		losses, usableSince := promise.Losses()
-		if len(losses) == 0 {
-			continue
-		}
-		// A change of this host's configuration ends the alarm only if the window now begins after the loss.
-		isOfHost := promise.Includes(f.ledger.HostID())
-		isInWindow := task.Window >= promise.Window || task.Window > 0 && usableSince.After(e.Now.Add(-task.Window))
-		if !isOwnPromise(promise, *e) && (!isOfHost || !isInWindow) {
-			isAffected = isAffected || isOfHost
-			t.otherLosses = append(t.otherLosses, promise)
-			continue
-		}
-		isAffected = true
-		for _, loss := range losses {
-			isReported := slices.ContainsFunc(t.Findings, func(open Finding) bool {
-				return open.Subject() == loss.Subject() || open.Code == loss.Code && open.Object == ""
-			})
-			if !isReported {
-				t.Findings = append(t.Findings, Finding{Target: t.Name, Task: task.Name, Finding: loss, checkedBy: task.Name, countsForRecovery: true})
-			}
-		}
-		report := &e.Tasks[slices.IndexFunc(e.Tasks, func(other monitor.TaskEvidence) bool { return other.Name == task.Name })]
-		report.Recoverability = monitor.NotRecoverable
-		report.ReportedWindow = &monitor.Window{Seconds: int64(task.Window.Seconds()), UsableSince: usableSince, Reason: "see the findings"}
-	}
-	if isAffected {
-		t.otherLosses = nil
-	}
-}
-
-// isLossOfOtherAgent reports whether a running agent with another recovery window has an alarm for
-// the task. This host does not see that loss, and must not announce its end.
-func (s Status) isLossOfOtherAgent(t *Target, task string) bool {
-	isRunning := func(host ledger.PromisingHost) bool {
-		return slices.ContainsFunc(s.Agents, func(a ledger.Agent) bool { return a.Host == host.Name && a.IsRunning() })
-	}
-	return slices.ContainsFunc(t.otherLosses, func(p ledger.WindowPromise) bool { return p.Task == task && slices.ContainsFunc(p.Hosts, isRunning) })
-}
-
-// hasOutdatedPromise reports whether this host's promise is from before a change of its
-// configuration, so that it needs a run of the task. Other agents may claim all scheduled ones.
-func (f *Fleet) hasOutdatedPromise(target, task string, e monitor.Evidence) bool {
-	window, hasWindow := e.WindowTask()
-	if !hasWindow || window.Name != task || f.config.Selected || e.Watch.Standby {
-		return false
-	}
-	return slices.ContainsFunc(f.promises[target], func(p ledger.WindowPromise) bool {
-		return p.Includes(f.ledger.HostID()) && !isOwnPromise(p, e)
-	})
 }

@@ -124,13 +124,8 @@ func (f *Fleet) refresh(ctx context.Context, name string) error {
 		}
 		watches = append(watches, other)
 	}
-	promises, err := f.ledger.WindowPromises(ctx, name)
-	if err != nil {
-		return err
-	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	f.promises[name] = promises
 	for _, w := range watches {
 		if w.Target != "" {
 			f.watches[w.Target] = w

@@ -49,8 +49,9 @@ type Run struct {
 	wasInModePlanHere            bool // on this host; another host may have other files
 	isScript                     bool // it has never managed the log
 
-	hasLog bool // its plan may be about log segments
-	window *monitor.Window
+	hasLog    bool // its plan may be about log segments
+	window    *monitor.Window
+	keptSince time.Time
 
 	// These are for [monitor.TaskEvidence].
 	evidenceAt      time.Time
@@ -109,6 +110,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	lasting := monitor.WithoutOutages(t)
 	r.recoverable = monitor.RecoverabilityOf(lasting)
 	r.window = monitor.TaskWindow(lasting)
+	r.keptSince = keptSince(t, r.evidenceAt)
 	r.observation = monitor.TaskObservation(rec, t)
 	r.observation.At = r.evidenceAt
 	r.host = rec.Run.Host

@@ -54,7 +54,7 @@ func (s Status) Covers(target, task string) bool {
 		host, isScheduled := t.otherSchedules[task]
 		return isScheduled && a.Host == host && a.IsRunning()
 	})
-	return !t.OtherHost && !isOfOtherPolicy && !isOfOtherAgent && !s.isLossOfOtherAgent(t, task)
+	return !t.OtherHost && !isOfOtherPolicy && !isOfOtherAgent
 }
 
 // Target is the health of a target.
@@ -82,8 +82,8 @@ type Target struct {
 	Successor string `json:"-"`
 
 	isStandby      bool
-	otherSchedules map[string]string      // the other hosts that have scheduled tasks which this configuration lacks, by task
-	otherLosses    []ledger.WindowPromise // see [Status.isLossOfOtherAgent]
+	otherSchedules map[string]string // the other hosts that have scheduled tasks which this configuration lacks, by task
+
 }
 
 // Task is the health of a task on a target.
@@ -204,7 +204,6 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.Successor = f.successor(t.Name)
 	evidence := f.evidence(target, tasks, now)
 	t.Findings = f.openFindings(target, tasks, evidence, now)
-	f.addPromisedLosses(t, &evidence)
 	t.Findings = append(t.Findings, differingRules(t.Name, f.agentRules[t.Name])...)
 
 	others := maps.Clone(f.runsByTask[t.Name])
@@ -216,7 +215,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		isManaged = isManaged || task.isChosen
 		f.addOverdue(t, task, tasks, now, evidence)
 		health := t.taskHealth(name, task.entry.Settings.Mode, runs)
-		health.lacksEvidence = evidence.NeedsRun(task.Plugin) || f.hasOutdatedPromise(t.Name, name, evidence)
+		health.lacksEvidence = evidence.NeedsRun(task.Plugin)
 		if space := evidence.Watch.Disks.LogSpace(); space != nil && task.UsesStrategy() {
 			health.Measurements.LogSpace = space
 		}

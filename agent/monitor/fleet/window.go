@@ -1,33 +1,41 @@
 package fleet
 
 import (
-	"maps"
 	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// overtakenBy returns the value of [monitor.TaskEvidence.OvertakenBy]. tasks are those that match the target.
-func overtakenBy(task monitor.TaskEvidence, tasks []expectedTask, runsByTask map[string]*taskRuns) string {
-	if task.ReportedWindow == nil {
-		return ""
+// keptByLaterApplies returns the value of [monitor.TaskEvidence.KeptSince] for a task.
+func keptByLaterApplies(task string, runsByTask map[string]*taskRuns) (since time.Time) {
+	last := runsByTask[task]
+	if last == nil || last.last == nil {
+		return time.Time{}
 	}
-	last := runsByTask[task.Name].last
-	// The ledger shows that a task has constrained others only if it was in mode apply, and only
-	// for those of its own configuration.
-	constrains := task.InModeApply && last.wasInModeApply
-	for _, name := range slices.Sorted(maps.Keys(runsByTask)) {
-		isConfigured := slices.ContainsFunc(tasks, func(t expectedTask) bool { return t.entry.Name == name })
-		if name == task.Name || constrains && isConfigured {
-			continue
-		}
-		if apply := runsByTask[name].lastApply; apply != nil && apply.hasLog && apply.ID >= last.ID {
-			return name
+	for name, runs := range runsByTask {
+		apply := runs.lastApply
+		if name != task && apply != nil && apply.hasLog && apply.ID >= last.last.ID && apply.keptSince.After(since) {
+			since = apply.keptSince
 		}
 	}
-	return ""
+	return since
+}
+
+// keptSince returns the time after which a backup must have been started, if a task has left its log
+// alone. Without a recovery window, that is the time of the run.
+func keptSince(t record.Target, runAt time.Time) time.Time {
+	text := t.Recovery.KeptSince
+	if text == "" && t.Recovery.Window != nil {
+		text = t.Recovery.Window.UsableSince
+	}
+	since, err := time.Parse(time.RFC3339, text)
+	if err != nil {
+		return runAt
+	}
+	return since
 }
 
 // storeFailures returns the failures of a target's store tasks, and those of the archive commands

@@ -412,7 +412,7 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		notes = append(notes, ownNotes...)
 	}
 	return holds, slices.DeleteFunc(notes, func(n ledger.Note) bool {
-		return n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.TraitsOf(w.target.Platform).ShippedLogsAreKept
+		return n.IsGiveUp() || n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.TraitsOf(w.target.Platform).ShippedLogsAreKept
 	}), nil
 }
 

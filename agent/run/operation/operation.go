@@ -91,6 +91,17 @@ func (e Env) AgentTime(ctx context.Context, target mq.Target) (time.Time, error)
 	return e.Clock(ctx, target)
 }
 
+// WithPromises returns the target with a RecoveryWindow that covers the promises in the ledger. An observation
+// of z/OS would otherwise read neither them nor the backup points.
+func (e Env) WithPromises(ctx context.Context, target mq.Target) (mq.Target, error) {
+	if !drivers.TraitsOf(target.Platform).ReadsLogOnDemand {
+		return target, nil
+	}
+	longest, err := e.Ledger.LongestPromise(ctx, target.Name)
+	target.RecoveryWindow = max(target.RecoveryWindow, longest)
+	return target, err
+}
+
 // Owner returns the name under which the operation takes leases and changes holds.
 func (e Env) Owner() string { return cmp.Or(e.By, e.Host, "mqhk") }
 

@@ -93,7 +93,7 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 // Run marks the copies that precede every required range of the log, and deletes those of
 // them that an earlier prune marked at least a grace period ago. A range is required by:
 //   - restart and media recovery;
-//   - the recovery window of any task on the target, or the lack of one;
+//   - the recovery window of any task on the target, one that applies have promised, or the lack of any;
 //   - a data backup that an operator has noted;
 //   - a backup queue manager that has not yet replayed it;
 //   - a hold.
@@ -126,54 +126,8 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 		if err != nil || !hasChanges(decisions) {
 			return decisions, err
 		}
-		recordRemoval, err := p.removalRecorder(ctx, decisions)
-		if err != nil {
-			return decisions, err
-		}
-		if err := recordRemoval(); err != nil { // as in an apply, both before and after
-			return decisions, err
-		}
-		if err := p.performAll(ctx, lease, decisions, now); err != nil {
-			return decisions, err
-		}
-		return decisions, recordRemoval()
+		return decisions, p.performAll(ctx, lease, decisions, now)
 	})
-}
-
-// removalRecorder returns a function that tells the hosts with a longer recovery window which of its
-// log the decisions delete; see [operation.Env.RecordRemoval].
-func (p *Options) removalRecorder(ctx context.Context, decisions []Decision) (func() error, error) {
-	nothing := func() error { return nil }
-	promises, err := p.Ledger.WindowPromises(ctx, p.Target.Name)
-	if err != nil {
-		return nil, err
-	}
-	target := p.Target
-	target.RecoveryWindow = ledger.LongestPromise(promises)
-	if target.RecoveryWindow <= p.Target.RecoveryWindow {
-		return nothing, nil
-	}
-	snap, err := p.Snapshot(ctx, target, platform.Retention{}) // only this one has the older log
-	if err != nil {
-		return nil, err
-	}
-	var last recovery.Removal
-	for _, d := range decisions {
-		if d.Step != Delete {
-			continue
-		}
-		need := snap.NeedOf(d.Copy)
-		_, isOnSystem := snap.Segment(d.Copy.Segment)
-		if need.WindowOnly && !isOnSystem && need.End >= last.End {
-			last = recovery.Removal{Segment: d.Copy.Segment, End: need.End}
-		}
-	}
-	if last == (recovery.Removal{}) {
-		return nothing, nil
-	}
-	return func() error {
-		return p.RecordRemoval(ctx, target, snap.Inventories[0], func([]string) (recovery.Removal, bool) { return last, true })
-	}, nil
 }
 
 // underLease calls change with the same lease as an apply, so that nothing else changes the

@@ -44,16 +44,7 @@ func (r *restorer) observe(ctx context.Context) (snap snapshot.Snapshot, err err
 		snap.ReadStartTime(ctx, cache.View(), r.Target)
 		return err
 	})
-	if err != nil {
-		return snap, err
-	}
-	promises, _ := r.Ledger.WindowPromises(ctx, r.Target.Name) // a restore works without the ledger
-	for _, p := range promises {
-		if p.Window == r.Target.RecoveryWindow { // another host may have ended these promises, and deleted their log
-			snap.Inventories = p.RenewIn(snap.Inventories)
-		}
-	}
-	return snap, nil
+	return snap, err
 }
 
 // wentBack reports whether the log is older than the recovery points that the ledger has.

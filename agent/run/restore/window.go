@@ -15,12 +15,11 @@ import (
 // firstPromised returns the oldest segment of the backups that were last reported as usable.
 func firstPromised(snap snapshot.Snapshot) (recovery.SegmentID, bool) {
 	inv := snap.Inventories[0]
-	for _, p := range inv.Backups.Past {
-		if p.Promised {
-			return recovery.SegmentID{QueueManager: inv.QueueManager, Library: p.Library, Name: p.Segment}, true
-		}
+	points := inv.Backups.PromisedPoints()
+	if len(points) == 0 {
+		return recovery.SegmentID{}, false
 	}
-	return recovery.SegmentID{}, false
+	return recovery.SegmentID{QueueManager: inv.QueueManager, Library: points[0].Library, Name: points[0].Segment}, true
 }
 
 // withWindow adds the newest log of the recovery window to the wanted segments, as far as it fits.

@@ -37,7 +37,7 @@ const FirstVersion = 9
 //   - notify_lock: which agent may currently send to a notification channel.
 //   - agent: the last heartbeat of each agent process.
 //   - agent_config: what the others need to know of its configuration.
-//   - window_promise: the recovery windows of the hosts that share a ledger.
+//   - window_promise: the recovery windows that applies have promised, and the backups that are given up.
 //   - watch: the last watch of each target.
 //   - log_location: where the log of each target really is.
 //   - console_excerpt: the position in each z/OS console log, and MQ's messages from it.

@@ -133,7 +133,7 @@ func (c *Checker) Permit(steps []Step, progress Progress) (Permit, error) {
 }
 
 func (c *Checker) checkRemoval(a sdk.Action, removed Tally, progress Progress) (Removal, error) {
-	if !c.task.isRemoval(a) {
+	if !c.task.IsRemoval(a) {
 		return Removal{}, c.refusal(fmt.Errorf("%s %s is not a removal", a.Kind, a.ID))
 	}
 	segment, _ := c.snapshot.Segment(a.Segment)
@@ -204,7 +204,7 @@ func (c *Checker) checkPlan(actions []sdk.Action) *StopError {
 	var removals, refused int
 	var firstErr error
 	for _, a := range actions {
-		if !c.task.isRemoval(a) {
+		if !c.task.IsRemoval(a) {
 			if a.Kind == sdk.KindArchive {
 				isCopied[a.Segment] = true
 			}
@@ -295,7 +295,7 @@ func (c *Checker) checkOrder(actions []sdk.Action) *StopError {
 func (c *Checker) checkDualLog(actions []sdk.Action) *StopError {
 	var first recovery.SegmentID
 	var firstCopy int
-	for id := range segmentsOf(actions, c.task.isRemoval) {
+	for id := range segmentsOf(actions, c.task.IsRemoval) {
 		switch logCopy := c.snapshot.Info(id).LogCopy; {
 		case logCopy == 0: // the log has one copy
 		case firstCopy == 0:

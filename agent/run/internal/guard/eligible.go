@@ -52,7 +52,7 @@ func isEligible(snap snapshot.Snapshot, constraints []Constraint, segment recove
 			if refusal.Strategy == recovery.NoStrategy {
 				return false, refusal.Explanation
 			}
-			return false, fmt.Sprintf("policy %s: %s", c.Policy, refusal.Explanation)
+			return false, fmt.Sprintf("%s: %s", c.keeper(), refusal.Explanation)
 		}
 		if why == "" {
 			why = verdictReason(decision, segment.ID)

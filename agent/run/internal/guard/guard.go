@@ -15,6 +15,7 @@ package guard
 
 import (
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -33,6 +34,26 @@ type Constraint struct {
 	// IsWindowOnly is set if Rule is that of the constrained task, with another recovery window: for
 	// example that of Policy, which is in mode plan.
 	IsWindowOnly bool
+	// IsPromise is set if that window is the promise of earlier applies. Policy is then that of the task.
+	IsPromise bool
+}
+
+// ForPromise returns the constraint that makes the task of c keep the log of a promised window.
+func (c Constraint) ForPromise(window time.Duration) Constraint {
+	c.Rule.RecoveryWindow = window
+	c.Rule.MaxDeletes = 0 // c has the limits
+	c.Rule.MaxPercent = 0
+	c.IsWindowOnly = true
+	c.IsPromise = true
+	return c
+}
+
+// keeper names what keeps the segments that c keeps.
+func (c Constraint) keeper() string {
+	if c.IsPromise {
+		return "the earlier recovery window"
+	}
+	return "policy " + c.Policy
 }
 
 // Retention returns the constraint in the form that a driver takes.
@@ -180,7 +201,7 @@ func removesMediaLog(task Task, actions []sdk.Action, snap snapshot.Snapshot) bo
 	for _, inv := range snap.Inventories {
 		starts[inv.QueueManager] = inv.MediaLogStart()
 	}
-	for id := range segmentsOf(actions, task.isRemoval) {
+	for id := range segmentsOf(actions, task.IsRemoval) {
 		segment, ok := snap.Segment(id)
 		if !ok || segment.From >= starts[id.QueueManager] {
 			return true
@@ -251,7 +272,8 @@ func (t Task) NeedsSnapshot(actions ...sdk.Action) bool {
 	return true
 }
 
-func (t Task) isRemoval(a sdk.Action) bool {
+// IsRemoval reports whether an action takes a segment off the system, or lets the queue manager do that.
+func (t Task) IsRemoval(a sdk.Action) bool {
 	if a.Kind == sdk.KindArchive {
 		return t.Driver.Traits().Migrates
 	}

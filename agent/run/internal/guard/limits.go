@@ -125,7 +125,7 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 	check := func(a sdk.Action, segment recovery.Segment) (deferral, bool) {
 		for _, other := range others {
 			if refusal, ok := errors.AsType[*recovery.Refusal](other.allow(a.Kind, a.Segment, a.Fingerprint)); ok {
-				return deferral{a.Segment, finding.OtherPolicyKeeps, other.Policy, fmt.Sprintf("kept by policy %s: %s", other.Policy, refusal.Explanation)}, true
+				return deferral{a.Segment, finding.OtherPolicyKeeps, other.Policy, fmt.Sprintf("kept by %s: %s", other.keeper(), refusal.Explanation)}, true
 			}
 		}
 		if policy, limit := removed.limitReached(task, a.Kind, segment); limit != "" {
@@ -160,7 +160,7 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 func plannedRemovals(task Task, proposal Proposal) []sdk.Action {
 	var removals []sdk.Action
 	for _, a := range proposal.Plan.Actions {
-		if task.isRemoval(a) {
+		if task.IsRemoval(a) {
 			removals = append(removals, a)
 		}
 	}
@@ -168,7 +168,7 @@ func plannedRemovals(task Task, proposal Proposal) []sdk.Action {
 		return removals
 	}
 	isListed := map[recovery.SegmentID]bool{}
-	for id := range segmentsOf(removals, task.isRemoval) {
+	for id := range segmentsOf(removals, task.IsRemoval) {
 		isListed[id] = true
 	}
 	for _, m := range proposal.Plan.Decision.Managers {
@@ -193,7 +193,7 @@ func withPlannedCopies(task Task, plan sdk.Plan, observed platform.Snapshot) pla
 		inv := &observed.Inventories[i]
 		inv.Copies = slices.Clone(inv.Copies)
 		for _, a := range plan.Actions {
-			if a.Kind == sdk.KindArchive && !task.isRemoval(a) && a.Segment.QueueManager == inv.QueueManager {
+			if a.Kind == sdk.KindArchive && !task.IsRemoval(a) && a.Segment.QueueManager == inv.QueueManager {
 				inv.Copies = append(inv.Copies, recovery.Copy{Segment: a.Segment, Store: a.Store, Verified: true})
 			}
 		}
@@ -224,7 +224,7 @@ func withoutDeferred(task Task, plan sdk.Plan, deferrals []deferral) sdk.Plan {
 	isCopied := map[recovery.SegmentID]bool{}
 	for _, a := range plan.Actions {
 		d, isDeferred := bySegment[a.Segment]
-		isDropped := isDeferred && (task.isRemoval(a) || isDeleted[a.Segment])
+		isDropped := isDeferred && (task.IsRemoval(a) || isDeleted[a.Segment])
 		for _, id := range a.DependsOn {
 			if cause, ok := dropped[id]; ok && !isDropped {
 				d = cause
@@ -239,7 +239,7 @@ func withoutDeferred(task Task, plan sdk.Plan, deferrals []deferral) sdk.Plan {
 			continue
 		}
 		dropped[a.ID] = d
-		if task.isRemoval(a) {
+		if task.IsRemoval(a) {
 			bySegment[a.Segment] = d
 		}
 	}

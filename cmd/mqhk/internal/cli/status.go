@@ -185,10 +185,11 @@ func writePromises(out *cliutil.Text, targets []*fleet.Target) {
 	out.Printf("\n")
 }
 
-func writeWindows(out *cliutil.Text, targets []*fleet.Target) {
+// writeWindows says which backups are usable. Without verbose, it does so only where an earlier window binds.
+func writeWindows(out *cliutil.Text, targets []*fleet.Target, verbose bool) {
 	hasLines := false
 	for _, target := range targets {
-		if target.Window != nil {
+		if target.Window != nil && (verbose || target.Window.Promise != nil) {
 			out.Wrapped(continuation, target.Name+": "+target.Window.String())
 			hasLines = true
 		}
@@ -219,7 +220,9 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	writeDisks(out, status.Targets, verbose)
 	if verbose {
 		writePromises(out, status.Targets)
-		writeWindows(out, status.Targets)
+	}
+	writeWindows(out, status.Targets, verbose)
+	if verbose {
 		writeTasks(out, status.Targets)
 	}
 	findings := status.Findings

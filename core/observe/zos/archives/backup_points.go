@@ -12,6 +12,7 @@ import (
 // backupHistory returns the backup points of the member. Their Position is the RBA.
 func (l *memberLog) backupHistory(g *zos.Group) recovery.BackupHistory {
 	history := recovery.BackupHistory{Now: cmp.Or(g.BackupPoints.Now, g.Observed), Longest: g.BackupPoints.Longest, IsDormant: l.isStopped()}
+	history.Promises = g.BackupPoints.Promises
 	if l.logMap == nil {
 		return history
 	}

@@ -1,0 +1,136 @@
+package ledger
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/mqhk/mqhk/core/recovery"
+)
+
+// GiveUpEntry is the content of a note of the kind [GiveUp]. The note is listed until an apply has acted on
+// it. Its effect then moves to the [WindowState], where nobody can take it back.
+type GiveUpEntry struct {
+	recovery.GiveUp
+	// Targets each have an entry of the note. They are instances of one queue manager.
+	Targets []string `json:"targets"`
+}
+
+// IsGiveUp reports whether the note releases log, unlike all other notes.
+func (n Note) IsGiveUp() bool { return n.GiveUp != nil }
+
+// AddGiveUps records each note on all targets of its GiveUp, and returns the entries. It records all or none.
+// If only the ledger's head file could not be updated, it returns both the entries and an error.
+func (l *Ledger) AddGiveUps(ctx context.Context, notes []Note) ([]Note, error) {
+	var added []Note
+	err := l.update(ctx, "giving up backups", func(w *writeTx) error {
+		added = nil
+		for _, n := range notes {
+			n.Kind = GiveUp
+			n.Key = newKey()
+			n.At = normalizeTime(n.At)
+			for _, target := range n.GiveUp.Targets {
+				entry := n
+				entry.Target = target
+				id, err := w.appendJSON(row{Kind: kindNote, Target: target}, entry)
+				if err != nil {
+					return err
+				}
+				entry.ID = id
+				added = append(added, entry)
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return added, l.updateHead(ctx)
+}
+
+// listedGiveUps returns the give-ups of a target on which no apply has acted. Those of other targets never
+// count, because mqhk may be wrong to believe that they have the same log.
+func listedGiveUps(ctx context.Context, q querier, target string) ([]Note, error) {
+	notes, err := activeNotes(ctx, q, target)
+	if err != nil {
+		return nil, fmt.Errorf("reading the notes of %s: %w", target, err)
+	}
+	return slices.DeleteFunc(notes, func(n Note) bool { return !n.IsGiveUp() }), nil
+}
+
+// giveUps returns all give-ups of a target that apply, whether or not they are still listed.
+func (l *Ledger) giveUps(ctx context.Context, target string) ([]recovery.GiveUp, error) {
+	notes, err := listedGiveUps(ctx, l.db, target) // first, so that an apply cannot end one between the two queries unseen
+	if err != nil {
+		return nil, err
+	}
+	state, err := readWindowState(ctx, l.state, target)
+	if err != nil {
+		return nil, err
+	}
+	all := []recovery.GiveUp{state.GivenUp}
+	for _, n := range notes {
+		all = append(all, n.GiveUp.GiveUp)
+	}
+	return all, nil
+}
+
+func passedBy(giveUps []Note) (passes []recovery.Promise) {
+	for _, n := range giveUps {
+		passes = append(passes, n.GiveUp.Passes...)
+	}
+	return passes
+}
+
+// completeGiveUps ends the notes on all their targets, and adds them to the state of each.
+func (w *writeTx) completeGiveUps(notes []Note, end liftBody) error {
+	for _, note := range notes {
+		entries, err := w.endNote(note, nil, end)
+		if err != nil {
+			return err
+		}
+		for _, n := range entries {
+			if _, err := w.updateWindowState(n.Target, func(s *WindowState) { s.add(n.GiveUp.GiveUp) }); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// add makes a give-up final.
+func (s *WindowState) add(g recovery.GiveUp) {
+	s.Promises = withoutPassed(s.Promises, g.Passes)
+	s.GivenUp.Passes = recovery.LatestPromises(slices.Concat(s.GivenUp.Passes, g.Passes))
+	if g.Before.After(s.GivenUp.Before) {
+		s.GivenUp.Before = g.Before
+	}
+	points := maps.Clone(g.Points)
+	for manager, earlier := range s.GivenUp.Points {
+		if earlier.At.After(points[manager].At) {
+			points[manager] = earlier
+		}
+	}
+	s.GivenUp.Points = points
+}
+
+// OtherInstances returns the targets that are believed to have the log of a target, and are not retired.
+// Unlike [Ledger.SameLog], it includes a standby that has never been active.
+func (l *Ledger) OtherInstances(ctx context.Context, target string) ([]string, error) {
+	own, err := l.Watch(ctx, target)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, name := range own.OtherInstances() {
+		other, err := l.Watch(ctx, name)
+		if err != nil {
+			return nil, err
+		}
+		if other.Retired == nil {
+			names = append(names, name)
+		}
+	}
+	return names, nil
+}
