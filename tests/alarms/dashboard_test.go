@@ -80,6 +80,7 @@ func (inst installation) startAgent() string {
 // yearlyPolicy takes a month. The test picks one half a year away, so that no run starts.
 const yearlyPolicy = `
 policy "yearly" {
+  recovery_window = "0s"
   schedule {
     cron     = "0 4 1 %d *"
     timezone = "UTC"

@@ -151,6 +151,8 @@ store "vault" {
 policy "site" {
   extends = "fast-startup"
   mode    = %q
+
+  recovery_window = "0s"
 }`, s.path("vault"), mode))
 	s.do("sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
 	roles := map[string][]string{}

@@ -78,6 +78,8 @@ store "vault" {
 policy "nightly" {
   extends = "fast-startup"
   mode    = "apply"
+
+  recovery_window = "0s"
   %s
 }`
 

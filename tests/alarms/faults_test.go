@@ -221,6 +221,8 @@ func TestEveryFaultIsListed(t *testing.T) {
 const policy = `policy "site" {
   extends = "conservative"
   mode    = "apply"
+
+  recovery_window = "0s"
   schedule { cron = %q }
 }`
 
@@ -312,7 +314,7 @@ func TestWatchWithoutApplies(t *testing.T) {
 			t.Run(string(name)+"/"+mode, func(t *testing.T) {
 				p := platforms[name]
 				s := p.newHealthySite(t)
-				s.write("config/policy.hcl", fmt.Sprintf("policy \"site\" {\nextends = \"conservative\"\nmode = %q\nschedule {\n%s\n}\n}", mode, schedule))
+				s.write("config/policy.hcl", fmt.Sprintf("policy \"site\" {\nrecovery_window = \"0s\"\nextends = \"conservative\"\nmode = %q\nschedule {\n%s\n}\n}", mode, schedule))
 				for _, i := range p.incidents {
 					if !slices.Contains(incidents, i.name) {
 						continue

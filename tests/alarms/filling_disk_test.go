@@ -71,7 +71,7 @@ func TestFillingDisks(t *testing.T) {
 }
 
 func (c fillingDiskCase) policy() string {
-	window := ""
+	window := zeroWindow
 	if c.Keeper == "window" {
 		window = fmt.Sprintf(`recovery_window = "%dd"`, keptDays)
 	}

@@ -79,7 +79,7 @@ func TestTwoAgentsFollowUpOnce(t *testing.T) {
 	t.Parallel()
 	s := &storeTaskSite{T: t, dir: t.TempDir()}
 	s.mqhk("sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
-	harness.WriteFile(t, filepath.Join(s.dir, "config", "policy.hcl"), "policy \"nightly\" {\n extends = \"conservative\"\n mode = \"apply\"\n}\n")
+	harness.WriteFile(t, filepath.Join(s.dir, "config", "policy.hcl"), "policy \"nightly\" {\nrecovery_window = \"0s\"\n extends = \"conservative\"\n mode = \"apply\"\n}\n")
 	withAgent := func(do func(*daemon.Daemon) error) error {
 		a := mqhktest.NewApp()
 		a.ConfigPath = filepath.Join(s.dir, "config")

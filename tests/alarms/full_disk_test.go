@@ -136,9 +136,11 @@ type fullDiskCase struct {
 
 const caseWindow = 3 * day
 
+const zeroWindow = `recovery_window = "0s"`
+
 func drawFullDiskCase(r *rand.Rand) fullDiskCase {
 	c := fullDiskCase{Platform: oneOf(r, mq.Multiplatforms, mq.IBMi), Nights: 2 + r.IntN(3)}
-	c.Window = oneOf(r, "", `recovery_window = "3d"`, `recovery_window = "3d"`, `recovery_window = "3d"`)
+	c.Window = oneOf(r, zeroWindow, `recovery_window = "3d"`, `recovery_window = "3d"`, `recovery_window = "3d"`)
 	c.Store = oneOf(r, "", "", "declared", "named")
 	c.Settings = oneOf(r, "", "", "", `unsaved = "save"`, `unsaved = "defer"`, "margin = 2", "limits { max_deletes = 3 }", "config { record_images = false }")
 	if c.Settings == `unsaved = "save"` { // the policy would be invalid otherwise
@@ -265,7 +267,7 @@ func (c fullDiskCase) playNights(s diskSite) (backups []backup) {
 		s.do("sim advance 6h; ? run --apply")
 	}
 	s.do("sim advance 18h")
-	return append(backups, s.backUp("QM2", c.Window == ""))
+	return append(backups, s.backUp("QM2", c.Window == zeroWindow))
 }
 
 func (c fullDiskCase) test(s diskSite) {
@@ -376,7 +378,7 @@ func (c fullDiskCase) usableSince(s diskSite, option string) time.Time {
 	if strings.Contains(option, "gives up every backup that has no note") {
 		return s.now()
 	}
-	if c.Window == "" {
+	if c.Window == zeroWindow {
 		s.Error("there is no recovery window, but the option does not warn about the backups")
 	}
 	match := givenUpUntil.FindStringSubmatch(option)

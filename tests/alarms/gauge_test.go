@@ -21,6 +21,7 @@ plugins {
   directory = "../plugins"
 }
 policy "site" {
+  recovery_window = "0s"
   schedule {
     cron     = "0 4 1 %d *"
     timezone = "UTC"

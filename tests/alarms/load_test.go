@@ -18,6 +18,7 @@ import (
 var failingTargets = flag.Int("targets", 8, "the number of targets in TestManyTargetsFailTogether")
 
 const logsOnlyPolicy = `policy "site" {
+  recovery_window = "0s"
   schedule { cron = "0 2 * * *" }
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]

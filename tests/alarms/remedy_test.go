@@ -168,6 +168,8 @@ policy "site" { extends = "conservative" }`)
 policy "emergency" {
   extends = "fast-startup"
   mode    = "apply"
+
+  recovery_window = "0s"
   task "archive" "extents" {
     config { record_images = false }
   }

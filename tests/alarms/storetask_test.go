@@ -23,7 +23,10 @@ import (
 
 const storeTaskPolicy = `policy "nightly" {
   extends = "fast-startup"
-  mode    = "apply"` + harness.NoImages + `
+  mode    = "apply"
+
+  recovery_window = "0s"
+` + harness.NoImages + `
   store_task "verify" {
     schedule {
       cron     = "@weekly"
@@ -33,6 +36,8 @@ const storeTaskPolicy = `policy "nightly" {
 }
 policy "preview" {
   extends = "conservative"
+
+  recovery_window = "0s"
   store_task "prune" {}
 }
 store "vault" {

@@ -20,6 +20,8 @@ import (
 const unlimitedReceiverPolicy = `
 policy "unlimited" {
   mode = "apply"
+
+  recovery_window = "0s"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"

@@ -20,6 +20,8 @@ func unlimitedExtentPolicy(settings string) string {
 	return `
 policy "unlimited" {
   mode = "apply"
+
+  recovery_window = "0s"
   task "archive" "extents" {
     targets = ["multiplatforms/*"]
     unsaved = "delete"

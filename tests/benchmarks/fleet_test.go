@@ -91,6 +91,7 @@ func writeFleet(b *testing.B, targets int) (dir, state string) {
 	}
 	due := time.Now().UTC().Add(-time.Minute)
 	config := fmt.Appendf(nil, `policy "nightly" {
+  recovery_window = "0s"
   schedule {
     cron     = "%d %d * * *"
     timezone = "UTC"

@@ -31,6 +31,8 @@ func TestScheduledRunOnTranscriptUsesHoldsAndNotes(t *testing.T) {
 }
 policy "nightly" {
   extends = "conservative"
+
+  recovery_window = "0s"
 }
 `, transcript)
 	config, state := t.TempDir(), t.TempDir()
@@ -74,7 +76,7 @@ func TestAgentCannotRunConfiguration(t *testing.T) {
 	const target = "queue_manager \"ORDERS\" {\nplatform = \"ibmi\"\nconnection \"transcript\" { path = \"orders.mqt\" }\n}\n"
 	const schedule = "schedule {\ncron = \"0 4 * * *\"\ntimezone = \"UTC\"\n}\n"
 	policy := func(settings string) string {
-		return "policy \"nightly\" {\n" + settings + "task \"journal\" \"receivers\" {\ntargets = [\"ibmi/*\"]\nstrategy = \"conservative\"\n}\n}\n"
+		return "policy \"nightly\" {\nrecovery_window = \"0s\"\n" + settings + "task \"journal\" \"receivers\" {\ntargets = [\"ibmi/*\"]\nstrategy = \"conservative\"\n}\n}\n"
 	}
 	for want, test := range map[string]struct{ site, policyFile string }{
 		"no task has a schedule":               {site: target + policy("")},

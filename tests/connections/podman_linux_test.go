@@ -98,6 +98,8 @@ store "vault" {
 }
 policy "nightly" {
   mode = "apply"
+
+  recovery_window = "0s"
   task "archive" "extents" {
     targets  = ["*/*"]
     strategy = "fast-startup"

@@ -33,7 +33,7 @@ func (s countedSite) configure(policy, queueManager string) {
 	if policy != "conservative" {
 		store = "store \"vault\" {\nkind = \"directory\"\npath = \"vault\"\nsame_filesystem = true\n}\n"
 	}
-	const site = "%spolicy \"nightly\" {\nextends = %q\nmode = \"apply\"\n}\nqueue_manager \"QM1\" {\n%s}\n"
+	const site = "%spolicy \"nightly\" {\nrecovery_window = \"0s\"\nextends = %q\nmode = \"apply\"\n}\nqueue_manager \"QM1\" {\n%s}\n"
 	harness.WriteFile(s.t, s.path("site.hcl"), fmt.Sprintf(site, store, policy, queueManager))
 }
 

@@ -41,6 +41,8 @@ queue_manager "QM1" {
 policy "site" {
   mode = "apply"
   extends = "aggressive"
+
+  recovery_window = "0s"
   task "diagnostics" "diagnostics" {
     directories = ["$PWD/extra"]
   }

@@ -164,6 +164,8 @@ policy "nightly" {
   extends = "conservative"
   mode    = "apply"
   store   = "vault"
+
+  recovery_window = "0s"
 }
 `
 

@@ -201,7 +201,7 @@ func dryRun(t *testing.T, s site) plan {
 	}
 	policy := filepath.Join(dir, "policy.hcl")
 	transcript := filepath.Join(dir, "site.mqt")
-	writeFile(t, policy, "policy \"nightly\" {\n  extends = \"conservative\"\n  mode = \"apply\"\n"+s.tasks+"\n}\n")
+	writeFile(t, policy, "policy \"nightly\" {\nrecovery_window = \"0s\"\n  extends = \"conservative\"\n  mode = \"apply\"\n"+s.tasks+"\n}\n")
 	writeFile(t, transcript, s.transcript)
 	report := execute(t, "plan", "--policy", policy, "--transcript", transcript, "--format", "json", "--fail-on", "never")
 

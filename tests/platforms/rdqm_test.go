@@ -99,6 +99,8 @@ func testDisasterRecoverySecondary(t *testing.T, kind string) {
 policy "nightly" {
   extends = "fast-startup"
   mode    = "apply"
+
+  recovery_window = "0s"
 }
 store "vault" {
   kind            = "directory"

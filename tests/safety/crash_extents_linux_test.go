@@ -38,6 +38,7 @@ const extentPolicies = `store "vault" {
   same_filesystem = true
 }
 policy "deletes" {
+  recovery_window = "0s"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "conservative"
@@ -45,6 +46,7 @@ policy "deletes" {
   }
 }
 policy "saves" {
+  recovery_window = "0s"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "fast-startup"

@@ -34,6 +34,8 @@ store "vault" {
 }
 policy "all" {
   mode = "apply"
+
+  recovery_window = "0s"
   task "archive" "extents" {
     targets  = ["multiplatforms/*"]
     strategy = "fast-startup"

@@ -205,6 +205,8 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	for attack := range attacks {
 		config += fmt.Sprintf(`policy %q {
   mode = "apply"
+
+  recovery_window = "0s"
   task "grabby" "all" {
     targets  = ["ibmi/*"]
     strategy = "conservative"

@@ -21,6 +21,8 @@ import (
 const unreadablePolicy = `policy "site" {
   extends = "conservative"
   mode    = "apply"
+
+  recovery_window = "0s"
   task "diagnostics" "diagnostics" {
     directories = [%q]
   }

@@ -48,7 +48,7 @@ func (s commandSite) playDumps() {
 	s.configure("site.hcl", `queue_manager "QM1" {`, `platform = "multiplatforms"`, `connection "local" {`,
 		fmt.Sprintf("bin = %q\ndata = %q", s.path("bin"), s.path(commandSiteData)),
 		`mq_user = "admin"`, `mq_password = file("password")`, `}`, `}`,
-		`policy "nightly" {`, `extends = "conservative"`, `mode = "apply"`, `task "diagnostics" "diagnostics" { enabled = false }`, `}`)
+		`policy "nightly" {`, `recovery_window = "0s"`, `extends = "conservative"`, `mode = "apply"`, `task "diagnostics" "diagnostics" { enabled = false }`, `}`)
 	s.must(s.sim("mqsc", "QM1", "ALTER QMGR SSLCRYP('hunter2')"))
 	s.run()
 	s.night("PAY")

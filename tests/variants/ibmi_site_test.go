@@ -95,7 +95,7 @@ func (s ibmiSite) setConnection(block string) {
 }
 
 func (s ibmiSite) setPolicy(name string, recordsImages bool) {
-	s.configure("policy.hcl", `policy "nightly" {`, `extends = "`+name+`"`, `mode = "apply"`,
+	s.configure("policy.hcl", `policy "nightly" {`, `recovery_window = "0s"`, `extends = "`+name+`"`, `mode = "apply"`,
 		`task "journal" "receivers" {`, fmt.Sprintf(`config { record_images = %t }`, recordsImages), `}`, `}`)
 	if name != "conservative" {
 		s.check(os.MkdirAll(s.path("vault"), 0o700))

@@ -41,7 +41,7 @@ func newLinuxSite(base *site, policy string, flags ...string) linuxSite {
 }
 
 func (s linuxSite) setPolicy(bundled, settings string) {
-	s.configure("policy.hcl", `policy "nightly" {`, fmt.Sprintf("extends = %q", bundled), `mode = "apply"`,
+	s.configure("policy.hcl", `policy "nightly" {`, `recovery_window = "0s"`, fmt.Sprintf("extends = %q", bundled), `mode = "apply"`,
 		`task "archive" "extents" {`, `store = "vault"`, settings, "}", "}")
 }
 

@@ -115,7 +115,7 @@ func (s *system) connect(t *testing.T, kind string) *client {
 	default:
 		block = s.startHTTPS(t, c, kind)
 	}
-	site := fmt.Sprintf("%s\nzone = \"UTC\"\n%s}\nstore \"vault\" {\npath = %q\nsame_filesystem = true\n%s\n}\npolicy \"contract\" {\nmode = \"apply\"\n%s\n}\n", s.target, block, s.path("vault"), s.store, s.task)
+	site := fmt.Sprintf("%s\nzone = \"UTC\"\n%s}\nstore \"vault\" {\npath = %q\nsame_filesystem = true\n%s\n}\npolicy \"contract\" {\nmode = \"apply\"\nrecovery_window = \"0s\"\n%s\n}\n", s.target, block, s.path("vault"), s.store, s.task)
 	must(t, os.WriteFile(filepath.Join(config, "site.hcl"), []byte(site), 0o600))
 	return c
 }

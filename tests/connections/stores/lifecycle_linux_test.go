@@ -66,6 +66,8 @@ queue_manager "%[1]s" {
 }
 policy "%[2]s" {
   mode = "apply"
+
+  recovery_window = "0s"
   task "archive" "extents" {
     targets  = ["multiplatforms/%[1]s"]
     strategy = "fast-startup"

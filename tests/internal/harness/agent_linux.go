@@ -27,6 +27,7 @@ const agentConfig = `queue_manager "ORDERS" {
   }
 }
 policy "nightly" {
+  recovery_window = "0s"
   schedule {
     cron     = "%d * * * *"
     timezone = "UTC"

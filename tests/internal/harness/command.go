@@ -168,7 +168,7 @@ store "vault" {
 	if err := os.Mkdir(dirs["config"], 0o700); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(config), 0o600); err != nil {
+	if err := os.WriteFile(filepath.Join(dirs["config"], "site.hcl"), []byte(config+ZeroWindow), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	globalFlags = []string{"--config", dirs["config"], "--state", dirs["state"]}
@@ -220,8 +220,25 @@ const NoImages = `
 
 // WithoutImages returns a policy in mode apply that replaces a bundled one and records no media images.
 func WithoutImages(bundled string) string {
-	return fmt.Sprintf("policy %[1]q {\n  extends = %[1]q\n  mode = \"apply\"%s}\n", bundled, NoImages)
+	return fmt.Sprintf("policy %[1]q {\n  extends = %[1]q\n  mode = \"apply\"\n  recovery_window = \"0s\"%s}\n", bundled, NoImages)
 }
+
+// ZeroWindow is a policy that states the recovery window "0s" for all targets outside z/OS, so that a
+// bundled policy may delete their log. It is in mode plan and has no schedule, and so does nothing else.
+const ZeroWindow = `
+policy "zero-window" {
+  recovery_window = "0s"
+
+  task "journal" "receivers" {
+    targets  = ["ibmi/*"]
+    strategy = "conservative"
+  }
+  task "archive" "extents" {
+    targets  = ["multiplatforms/*"]
+    strategy = "conservative"
+  }
+}
+`
 
 // RecordScheduledRun records that an agent has completed a run.
 func RecordScheduledRun(ctx context.Context, l *ledger.Ledger, r ledger.ScheduledRun) error {

@@ -37,7 +37,7 @@ func ScriptParams(t *testing.T) testscript.Params {
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
 		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge, "tmpfs": cmdTmpfs,
 		"pause": paused.cmdPause, "resume": paused.cmdResume, "ledgerfaults": cmdLedgerFaults,
-		"follow": cmdFollow, "followedit": cmdFollowEdit, "undoedit": cmdUndoEdit,
+		"follow": cmdFollow, "followedit": cmdFollowEdit, "undoedit": cmdUndoEdit, "zerowindow": cmdZeroWindow,
 	}
 	params.Condition = func(name string) (bool, error) {
 		switch name {
@@ -219,6 +219,16 @@ func cmdNoImages(ts *testscript.TestScript, _ bool, args []string) {
 		ts.Fatalf("usage: noimages POLICY")
 	}
 	ts.Check(os.WriteFile(ts.MkAbs("mqhk.d/noimages.hcl"), []byte(WithoutImages(args[0])), 0o600))
+}
+
+// cmdZeroWindow implements the script command "zerowindow", which writes [ZeroWindow] to
+// mqhk.d/zerowindow.hcl.
+func cmdZeroWindow(ts *testscript.TestScript, _ bool, args []string) {
+	if len(args) != 0 {
+		ts.Fatalf("usage: zerowindow")
+	}
+	ts.Check(os.MkdirAll(ts.MkAbs("mqhk.d"), 0o700))
+	ts.Check(os.WriteFile(ts.MkAbs("mqhk.d/zerowindow.hcl"), []byte(ZeroWindow), 0o600))
 }
 
 // cmdEdit implements the script command "edit FROM TO PATTERN REPLACEMENT", which copies

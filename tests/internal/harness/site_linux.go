@@ -53,6 +53,7 @@ store "files" {
   same_filesystem = true
 }
 policy "images" {
+  recovery_window = "0s"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -63,6 +64,7 @@ policy "images" {
   }
 }
 policy "saves" {
+  recovery_window = "0s"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "conservative"
@@ -74,6 +76,7 @@ policy "saves" {
   }
 }
 policy "least" {
+  recovery_window = "0s"
   task "journal" "receivers" {
     targets  = ["ibmi/*"]
     strategy = "aggressive"
@@ -386,6 +389,8 @@ func (p *Process) IsRunning() bool {
 
 const ScheduledPolicy = `policy "scheduled" {
   mode = "apply"
+
+  recovery_window = "0s"
   schedule {
     cron     = "0 2 29 2 *"
     timezone = "UTC"

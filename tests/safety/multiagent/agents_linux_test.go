@@ -35,6 +35,8 @@ store "vault" {
 
 policy "minutely" {
   mode = "apply"
+
+  recovery_window = "0s"
   schedule {
     cron     = "* * * * *"
     timezone = "UTC"

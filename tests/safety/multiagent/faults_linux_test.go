@@ -53,6 +53,8 @@ notify "ops" {
 policy "nightly" {
   extends = "fast-startup"
   mode    = "apply"
+
+  recovery_window = "0s"
 }
 `
 

@@ -163,6 +163,7 @@ func (s *site) writePolicies() {
 	}
 	add(true, "policy \"nightly\" {\nextends = %q\nmode = \"apply\"", s.policy)
 	add(s.hasWindow, `recovery_window = "%dh"`, oneOf(s.rand, 12, 36))
+	add(!s.hasWindow, `recovery_window = "0s"`)
 	if s.hasAgent && s.kind == "zos" { // hourly runs would take most of the test's time
 		add(true, "task \"cfbackup\" \"structures\" {\nschedule { cron = \"0 */6 * * *\" }\n}")
 		add(true, "task \"smdsexpand\" \"data-sets\" {\nschedule { cron = \"0 3 * * *\" }\n}")

@@ -214,7 +214,7 @@ func (c harmCase) play(t *testing.T, hasMqhk bool) *harmSite {
 	s.create()
 	if hasMqhk {
 		s.write("mqhk.d/QM1.hcl", queueManagerBlock("QM1", "multiplatforms"))
-		s.write("mqhk.d/policy.hcl", "policy \"site\" {\nextends = \"conservative\"\nmode = \"apply\"\n}")
+		s.write("mqhk.d/policy.hcl", "policy \"site\" {\nrecovery_window = \"0s\"\nextends = \"conservative\"\nmode = \"apply\"\n}")
 		s.mqhk(local, "run")
 	}
 	for hour := 1; hour <= harmNights*24 && s.filledAt.IsZero(); hour++ { // it starts at 03:00

@@ -73,7 +73,7 @@ func (p policy) isDue(from, to time.Time) bool {
 func (p policy) isFrozen(now time.Time) bool { return p.period > 0 && now.Before(p.blackoutEnd) }
 
 func (p policy) text(kind systemKind) string {
-	lines := []string{fmt.Sprintf("policy %q {", p.name), fmt.Sprintf("mode = %q", p.mode)}
+	lines := []string{fmt.Sprintf("policy %q {", p.name), fmt.Sprintf("mode = %q", p.mode), `recovery_window = "0s"`}
 	if p.period > 0 {
 		cron := map[time.Duration]string{time.Hour: "0 * * * *", day: "0 2 * * *"}[p.period]
 		lines = append(lines, "schedule {", fmt.Sprintf("cron = %q", cron), `timezone = "UTC"`)

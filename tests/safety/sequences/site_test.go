@@ -94,6 +94,8 @@ func (s *site) writePolicy(h host, name string) {
 	}
 	s.write(h.dir+"/mqhk.d/policy.hcl", fmt.Sprintf(`policy "nightly" {
   mode = "apply"
+
+  recovery_window = "0s"
   task %q "logs" {
     targets = ["%s/*"]
     strategy = %q

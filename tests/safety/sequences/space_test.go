@@ -356,7 +356,7 @@ func (s *spaceSite) glob(pattern string) []string {
 }
 
 func (s *spaceSite) writePolicy() {
-	s.write("mqhk.d/policy.hcl", fmt.Sprintf("policy \"site\" {\nextends = %q\nmode = \"apply\"\n}", s.policy))
+	s.write("mqhk.d/policy.hcl", fmt.Sprintf("policy \"site\" {\nrecovery_window = \"0s\"\nextends = %q\nmode = \"apply\"\n}", s.policy))
 	if s.policy == "conservative" {
 		return
 	}

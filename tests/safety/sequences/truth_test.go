@@ -224,7 +224,7 @@ func (s *truthSite) prepare() {
 	if s.setup.isPair {
 		s.label = instances[0]
 	}
-	window := ""
+	window := `recovery_window = "0s"`
 	if s.setup.keeps == "window" {
 		window = fmt.Sprintf("recovery_window = %q", truthWindow)
 	}

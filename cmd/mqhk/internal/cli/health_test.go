@@ -37,6 +37,8 @@ queue_manager "QM1" {
 }
 policy "nightly" {
   mode = "apply"
+
+  recovery_window = "0s"
   schedule {
     cron = "0 2 * * *"
   }
