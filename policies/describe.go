@@ -78,7 +78,7 @@ func describeVariant(p Policy, targets []mq.Target) (text string, omitted int) {
 		default:
 			b.WriteString("A scheduled run changes nothing.\n")
 		}
-		settings := p.properties(t)
+		settings := p.shownProperties(t)
 		for _, path := range sortedKeys(settings, nil) {
 			if path != "plugin" && path != "targets" && path != "exclude" {
 				fmt.Fprintf(&b, "  %s = %s\n", path, settings[path])
@@ -156,8 +156,15 @@ func (t Task) describe() (sentences []string) {
 		say("After a failure: a restart %s; media recovery %s.",
 			readiness[guarantee.Restart.Readiness == recovery.Immediate], readiness[guarantee.Media.Readiness == recovery.Immediate])
 	}
-	if window := t.RecoveryWindow; window > 0 && t.UsesStrategy() {
-		say("It keeps the log of any backup that was started in the last %s.", humanize.Duration(window))
+	switch {
+	case !t.UsesStrategy():
+	case t.RecoveryWindow > 0:
+		say("It keeps the log of any backup that was started in the last %s.", humanize.Duration(t.RecoveryWindow))
+	case t.isZOSOnly() || !t.Allow.Has(Capability{Kind: AllowDelete}):
+	case t.HasWindow:
+		say("It keeps the log of a backup only if the backup has a note.")
+	default:
+		say("It has no recovery_window. Outside z/OS, it takes the longest of the target's other tasks, and deletes no log if they have none.")
 	}
 	return sentences
 }

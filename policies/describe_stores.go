@@ -18,17 +18,22 @@ import (
 // DescribeStores says for each store whether the site's policies copy log to it and prune it, and
 // gives the lines to add if they do not. The result is empty if there is no store.
 func (c *Configuration) DescribeStores() string {
-	d := storeDescriber{config: c}
-	return d.describe(mapSlice(c.Targets, func(t Target) mq.Target { return t.Target }))
+	d := describer{config: c}
+	return d.describe(c.mqTargets())
 }
 
 // DescribeStoresFor is like [Configuration.DescribeStores] for the log of one target.
 func (c *Configuration) DescribeStoresFor(target mq.Target) string {
-	d := storeDescriber{config: c, isForOneTarget: true}
+	d := describer{config: c, isForOneTarget: true}
 	return d.describe([]mq.Target{target})
 }
 
-type storeDescriber struct {
+func (c *Configuration) mqTargets() []mq.Target {
+	return mapSlice(c.Targets, func(t Target) mq.Target { return t.Target })
+}
+
+// describer collects sentences about the whole configuration, with the edits that they advise.
+type describer struct {
 	config         *Configuration
 	isForOneTarget bool
 
@@ -52,12 +57,12 @@ func (t logTask) isOnIBMi() bool { return t.Plugin == "journal" || t.target.Plat
 // general returns the policy without its target blocks.
 func (t logTask) general() Policy { return *cmp.Or(t.policy.general, &t.policy) }
 
-func (d *storeDescriber) say(format string, args ...any) {
+func (d *describer) say(format string, args ...any) {
 	d.lines = append(d.lines, fmt.Sprintf(format, args...))
 }
 
 // sayEdit adds a block with the sentence that says where it belongs.
-func (d *storeDescriber) sayEdit(place, block string) {
+func (d *describer) sayEdit(place, block string) {
 	if slices.Contains(d.edits, place+block) {
 		d.say("The edit above does that for this store too.")
 		return
@@ -73,7 +78,7 @@ func insidePolicy(p Policy) string {
 	return fmt.Sprintf("Add this block inside policy %q (%s):", p.Name, p.At.File)
 }
 
-func (d *storeDescriber) describe(targets []mq.Target) string {
+func (d *describer) describe(targets []mq.Target) string {
 	isOnlyZOS := len(targets) > 0 && !slices.ContainsFunc(targets, func(t mq.Target) bool { return t.Platform != mq.ZOS })
 	all := d.logTasks(targets)
 	withStore := func(name string) []logTask {
@@ -101,12 +106,12 @@ func (d *storeDescriber) describe(targets []mq.Target) string {
 	return strings.Join(d.lines, "\n") + "\n"
 }
 
-func (d *storeDescriber) sitePolicies() []Policy {
+func (d *describer) sitePolicies() []Policy {
 	return slices.DeleteFunc(slices.Clone(d.config.Policies), func(p Policy) bool { return p.Bundled })
 }
 
 // logTasks leaves out z/OS, which uses no stores.
-func (d *storeDescriber) logTasks(targets []mq.Target) []logTask {
+func (d *describer) logTasks(targets []mq.Target) []logTask {
 	var tasks []logTask
 	for _, p := range d.sitePolicies() {
 		for _, t := range p.Tasks {
@@ -127,7 +132,7 @@ func (d *storeDescriber) logTasks(targets []mq.Target) []logTask {
 }
 
 // onTargets names the targets of a group of tasks, unless the group has all.
-func (d *storeDescriber) onTargets(group, all []logTask) string {
+func (d *describer) onTargets(group, all []logTask) string {
 	if len(group) == len(all) && !d.isForOneTarget {
 		return ""
 	}
@@ -141,7 +146,7 @@ func (d *storeDescriber) onTargets(group, all []logTask) string {
 
 // describeUnused describes a store that no task names for its log. Its prune is not advised,
 // because it may have the copies of a former policy. candidates are the tasks that could use it.
-func (d *storeDescriber) describeUnused(store Store, targets []mq.Target, candidates []logTask) {
+func (d *describer) describeUnused(store Store, targets []mq.Target, candidates []logTask) {
 	onTarget := ""
 	if d.isForOneTarget {
 		onTarget = " for " + targets[0].Name
@@ -198,7 +203,7 @@ func (t logTask) lacksLibrary(store Store) bool {
 	return library == "" && t.isOnIBMi()
 }
 
-func (d *storeDescriber) describeCopying(store Store, tasks []logTask) {
+func (d *describer) describeCopying(store Store, tasks []logTask) {
 	for _, ofTask := range repeat.Group(tasks, logTask.fullName) {
 		for _, group := range repeat.Group(ofTask, func(t logTask) copyState { return t.copyState(store) }) {
 			state := group[0].copyState(store)
@@ -211,7 +216,7 @@ func (d *storeDescriber) describeCopying(store Store, tasks []logTask) {
 }
 
 // adviseCopying gives the edit with which one task copies the log of the group's targets to a store.
-func (d *storeDescriber) adviseCopying(store Store, group []logTask) {
+func (d *describer) adviseCopying(store Store, group []logTask) {
 	first := group[0]
 	if slices.ContainsFunc(group, func(t logTask) bool { return t.lacksLibrary(store) }) { // the edit would stop the cleaning
 		d.say(`Before task %s can copy receivers, the store needs a "library"; see docs/platforms/ssh.md#ibm-i.`, first.fullName())
@@ -245,7 +250,7 @@ func (d *storeDescriber) adviseCopying(store Store, group []logTask) {
 
 // canChangePolicy reports whether a change to the policy's own task block is right for all the
 // targets that it reaches. It is not if one of them has another store, or cannot copy.
-func (d *storeDescriber) canChangePolicy(group []logTask) bool {
+func (d *describer) canChangePolicy(group []logTask) bool {
 	first := group[0]
 	if d.isForOneTarget {
 		return false
@@ -263,7 +268,7 @@ func (d *storeDescriber) canChangePolicy(group []logTask) bool {
 	return slices.ContainsFunc(group, func(t logTask) bool { return !t.policy.BlockSets(t.Task, "unsaved") })
 }
 
-func (d *storeDescriber) adviseTargetBlock(t logTask, changes []Change) {
+func (d *describer) adviseTargetBlock(t logTask, changes []Change) {
 	if t.target.Name == "" {
 		d.say("The edit depends on the targets. Validate the whole configuration to see it.")
 		return
@@ -291,7 +296,7 @@ type pruneState struct {
 	needsEdit         bool
 }
 
-func (d *storeDescriber) pruneState(store Store, t logTask) pruneState {
+func (d *describer) pruneState(store Store, t logTask) pruneState {
 	isForStore := func(s StoreTask) bool { return s.Operation == PruneStore && (s.Store == "" || s.Store == store.Name) }
 	own, hasOwn := findFirst(t.policy.StoreTasks, isForStore)
 	pruner, isPruned := findFirst(d.sitePolicies(), func(p Policy) bool { return p.Prunes(t.target, store.Name) })
@@ -313,7 +318,7 @@ func (d *storeDescriber) pruneState(store Store, t logTask) pruneState {
 	return pruneState{verb: "is not pruned", explanation: " while task " + t.fullName() + " is in mode plan"}
 }
 
-func (d *storeDescriber) describePruning(store Store, tasks []logTask) {
+func (d *describer) describePruning(store Store, tasks []logTask) {
 	if !isPrunable(store) {
 		d.say("Store %q is not pruned, because mqhk cannot delete from a store of kind %s.", store.Name, store.Kind)
 		return
@@ -329,13 +334,16 @@ func (d *storeDescriber) describePruning(store Store, tasks []logTask) {
 
 // advisePruning gives the edit with which the policy of the tasks prunes a store. A target block
 // cannot have a store task, so the edit is for the whole policy.
-func (d *storeDescriber) advisePruning(store Store, group []logTask) {
+func (d *describer) advisePruning(store Store, group []logTask) {
 	general := group[0].general()
 	text := "With the edit below, a prune deletes the copies that no recovery, recovery window, note or hold needs, after the grace_period of the store. " +
 		"It does so for all targets of the policy."
-	lacksWindow := func(t logTask) bool { return t.policy.Name == general.Name && t.RecoveryWindow == 0 }
-	if slices.ContainsFunc(d.logTasks(mapSlice(d.config.Targets, func(t Target) mq.Target { return t.Target })), lacksWindow) {
-		text += " On a target without a recovery window, that includes the log of each backup that has no note."
+	hasZeroWindow := func(t logTask) bool {
+		window, isStated := d.config.RecoveryWindowOf(t.target)
+		return t.policy.Name == general.Name && isStated && window == 0
+	}
+	if slices.ContainsFunc(d.logTasks(d.config.mqTargets()), hasZeroWindow) {
+		text += ` On a target with the recovery window "0s", that includes the log of each backup that has no note.`
 	}
 	if slices.ContainsFunc(group, func(t logTask) bool { return t.policy.mode == Plan }) {
 		text += " While the policy is in mode plan, the prune deletes nothing."

@@ -49,6 +49,16 @@ func (p Policy) properties(t Task) properties {
 	return all
 }
 
+// shownProperties also has a recovery window of "0s", which lets a task delete. The digests lack it,
+// because those in ledgers and saved plans were made without it.
+func (p Policy) shownProperties(t Task) properties {
+	all := p.properties(t)
+	if t.HasWindow && t.RecoveryWindow == 0 && !t.isZOSOnly() {
+		all["recovery_window"] = `"0s"`
+	}
+	return all
+}
+
 // addFields adds the fields of a struct that have an hcl tag.
 func (all properties) addFields(prefix string, fields any) {
 	s := reflect.ValueOf(fields)
@@ -155,6 +165,7 @@ func diffVariants(a, b Policy) []string {
 func (p Policy) withGuarantees() map[string]properties {
 	tasks := p.byTask()
 	for _, t := range p.Tasks {
+		tasks[t.Name] = p.shownProperties(t)
 		if t.Strategy != recovery.NoStrategy && !t.isZOSOnly() { // on z/OS, every strategy keeps what a recovery needs
 			guarantee := t.Strategy.Guarantee()
 			tasks[t.Name]["recovery guarantee for a restart"] = guarantee.Restart.Readiness.String()

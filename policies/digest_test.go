@@ -42,7 +42,7 @@ func drawSource(t *rapid.T, arguments map[string]string) string {
 	names := rapid.Permutation(slices.Sorted(maps.Keys(arguments))).Draw(t, "order")
 	space := func() string { return rapid.SampledFrom([]string{"", " ", "\t", "   "}).Draw(t, "space") }
 	newline := rapid.SampledFrom([]string{"\n", "\r\n", "\n\n", " # a comment\n", " // another\r\n"})
-	defaults := map[string]string{"margin": "0", "keep_newest": "0", "recovery_window": `"0s"`, "unsaved": `"defer"`}
+	defaults := map[string]string{"margin": "0", "keep_newest": "0", "unsaved": `"defer"`}
 	var b strings.Builder
 	b.WriteString("policy \"p\"" + space() + "{" + newline.Draw(t, "newline") + "task \"journal\" \"t\"" + " {\n")
 	for _, name := range names {
@@ -69,6 +69,21 @@ func mustParsePolicy(t *rapid.T, text string) Policy {
 		t.Fatalf("%v\n%s", diags, text)
 	}
 	return r.config.Policies[0]
+}
+
+// A window of "0s" lets a task delete, so Diff shows it. The digest ignores it, as those in ledgers do.
+func TestZeroWindowDiffersFromNone(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		arguments := drawArguments(t)
+		arguments["recovery_window"] = `"0s"`
+		zero := mustParsePolicy(t, drawSource(t, arguments))
+		delete(arguments, "recovery_window")
+		none := mustParsePolicy(t, drawSource(t, arguments))
+		want := []string{`task "t" recovery_window: none -> "0s"`}
+		if got := diffVariants(none, zero); !slices.Equal(got, want) || Digest(none) != Digest(zero) {
+			t.Fatalf("Diff = %q, want %q; digests %s and %s", got, want, Digest(none), Digest(zero))
+		}
+	})
 }
 
 // A policy's digest (its hash) is independent of formatting. The digests of two policies

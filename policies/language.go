@@ -89,10 +89,12 @@ var language = []BlockType{{
 		{Name: "store", Kind: schema.String,
 			Doc: "Only with `extends`: the store in which the inherited tasks put receivers, extents, diagnostic files and configuration backups. " +
 				"Naming a store does not change `unsaved` in those tasks (default inherited)."},
-		{Name: "recovery_window", Kind: schema.Duration, Default: time.Duration(0), Max: int64(3650 * day),
+		{Name: "recovery_window", Kind: schema.Duration, Max: int64(3650 * day),
 			Doc: "mqhk keeps the log to roll forward any backup that was started within this time, without a note; see docs/guides/backups.md. " +
 				"The recovery window must be longer than the age of the oldest backup that you rely on. " +
-				"It applies to each task that manages a log and has no `recovery_window` of its own."},
+				"It applies to each task that manages a log and has no `recovery_window` of its own. " +
+				"With `\"0s\"`, only a backup with a note keeps its log. " +
+				"On IBM i and Multiplatforms, mqhk deletes no log of a target until a policy gives it a window (default none)."},
 	},
 }, {
 	Name: "target", Labels: `"NAME"`, Parent: "`policy`", repeats: true, contains: []string{"task"},
@@ -110,7 +112,7 @@ var language = []BlockType{{
 		{Name: "store", Kind: schema.String,
 			Doc: "The store of each task that can save this target's receivers, extents, diagnostic files or configuration backups (default that of each task)."},
 		{Name: "recovery_window", Kind: schema.Duration, Max: int64(3650 * day),
-			Doc: "The recovery window of each task that manages this target's log. `\"0s\"` means none (default that of each task)."},
+			Doc: "The recovery window of each task that manages this target's log. With `\"0s\"`, only a backup with a note keeps its log (default that of each task)."},
 	},
 }, {
 	Name: "schedule", Parent: "`policy`, `task` or `store_task`", contains: []string{"blackout", "trigger"},
@@ -196,7 +198,7 @@ var language = []BlockType{{
 		{Name: "recovery_window", Kind: schema.Duration, Max: int64(3650 * day),
 			Doc: "mqhk keeps the log to roll forward any backup that was started within this time. " +
 				"If the task archives segments, because of its strategy or `unsaved`, that log moves to the store. " +
-				"Otherwise it stays on the system (default that of the policy)."},
+				"Otherwise it stays on the system (default that of the policy, or else, outside z/OS, the longest of the target's other tasks)."},
 		{Name: "trust_error_log", Kind: schema.Bool,
 			Doc: "Multiplatforms: if DISPLAY QMSTATUS does not give the recovery points, take them from messages AMQ7467 and AMQ7468 " +
 				"in the error log. An outdated or incomplete error log still blocks deletion."},

@@ -27,9 +27,10 @@ service_environment() {
   done
 }
 
-# Prints the errors that this version finds in the configuration. The result depends on the user
-# and on the secrets in the environment. They go through a pipe, because every user can read
-# a command line. The check starts the site's plugins, so it must not have root's terminal.
+# Prints the errors that this version finds in the configuration, or the line to add if a missing
+# recovery window stops the cleaning. The result depends on the user and on the secrets in the
+# environment. They go through a pipe, because every user can read a command line. The check starts
+# the site's plugins, so it must not have root's terminal.
 check_configuration() {
   ls /etc/mqhk/*.hcl >/dev/null 2>&1 || return 0
   user="$(service_property User)"
@@ -41,7 +42,10 @@ check_configuration() {
     env -i PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin \
       setsid --wait timeout 60 runuser -u "$user" -- sh -c "$validate" 2>&1)"
   case $? in
-  0) ;;
+  0)
+    warning="$(printf '%s\n' "$output" | sed -n '/^Warning: no policy sets recovery_window/,$p')"
+    [ -z "$warning" ] || printf 'mqhk: this version deletes log only if a policy has a recovery window:\n\n%s\n\n' "$warning"
+    ;;
   4)
     printf 'mqhk: this version finds errors in /etc/mqhk:\n\n%s\n\n' "$output"
     echo "mqhk: correct them now. An agent that cannot load its files deletes nothing, and raises an alarm."

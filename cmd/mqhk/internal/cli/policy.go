@@ -47,7 +47,9 @@ none. All errors are shown with file, line and column, and the exit status is 4.
 No target is queried.
 
 For each store, the command also says whether log is copied to it and whether it
-is pruned, with the lines to add if not. That does not change the exit status.`,
+is pruned, with the lines to add if not. It warns of a policy in mode apply that
+deletes no log because recovery_window is missing, and gives the line to add.
+Neither changes the exit status.`,
 			RunE: func(cmd *cobra.Command, args []string) error { return a.policyValidate(cmd.Context(), args) }},
 		&cobra.Command{Use: "diff OLD NEW", Short: "Compare the effective settings of two policies", Args: cobra.ExactArgs(2),
 			Long: `Compare the effective settings of two policies. OLD and NEW are each the name of
@@ -90,7 +92,7 @@ func (a *app) policyShow(names []string, all bool) error {
 	}
 	text := strings.Join(texts, "\n")
 	if showsSite(names, selected) {
-		text += configuration.DescribeStores()
+		text += configuration.DescribeStores() + configuration.DescribeMissingWindows()
 	}
 	return a.Print(text)
 }
@@ -114,7 +116,7 @@ func (a *app) policyShowFor(names []string, targetName string) error {
 	}
 	text := strings.Join(texts, "\n")
 	if showsSite(names, selected) {
-		text += configuration.DescribeStoresFor(target)
+		text += configuration.DescribeStoresFor(target) + configuration.DescribeMissingWindowsFor(target)
 	}
 	return a.Print(text)
 }
@@ -165,7 +167,7 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	dir, _ := a.Service().FindConfig()
 	location := cmp.Or(strings.Join(paths, ", "), dir, "the bundled policies (no configuration directory found)")
 	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(policies.Names(service.SitePolicies(config))), "policy"),
-		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location) + config.DescribeStores())
+		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location) + config.DescribeStores() + config.DescribeMissingWindows())
 }
 
 func (a *app) policyDiff(oldName, newName string) error {
