@@ -9,7 +9,8 @@ policy "aggressive" {
   mode        = "plan" # a task changes something only with "apply"
 
   # A recovery window keeps the log of any data or page set backup that was started
-  # within this time. Without one, each backup needs a note; see docs/guides/backups.md.
+  # within this time. With "0s", each backup needs a note; see docs/guides/backups.md.
+  # Outside z/OS, no log is deleted until one of your policies sets this line.
   # recovery_window = "16d"
 
   schedule {

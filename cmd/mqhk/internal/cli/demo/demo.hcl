@@ -43,6 +43,9 @@ policy "demo" {
   description = "One task for each plugin and platform."
   mode        = "apply"
 
+  # The demo rolls no backup forward without a note.
+  recovery_window = "0s"
+
   schedule {
     cron     = "0 2 * * *"
     timezone = "Europe/Berlin"

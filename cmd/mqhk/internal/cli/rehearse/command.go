@@ -57,7 +57,8 @@ recommend one.
 
 With --recovery-window, each policy runs once for each length, which shows how
 much disk a recovery window costs. mqhk never recommends a shorter recovery window
-merely because it uses less disk.
+merely because it uses less disk. A policy without a recovery window runs as with
+"0s", although on a real system it would delete no log.
 
 Your targets, stores, ledger and notification channels are not used, except that
 --like reads from a target. --format html adds charts. The exit status is 3 if a
@@ -74,7 +75,7 @@ run or a recovery failed or a message was lost. See docs/guides/rehearse.md.`,
 	flags.Uint64Var(&opts.seed, "seed", 1, "random seed `NUMBER` of the workload and the failures")
 	flags.StringVar(&opts.platform, "platform", string(mq.Multiplatforms), "`PLATFORM` to simulate: ibmi, multiplatforms or zos")
 	flags.StringArrayVar(&opts.policies, "policy", nil, "policy `NAME|FILE`; repeatable (default the bundled policies and your own)")
-	flags.StringSliceVar(&opts.windows, "recovery-window", nil, "recovery `WINDOWS` to compare, such as 7d,14d; 0d is none (default that of each policy)")
+	flags.StringSliceVar(&opts.windows, "recovery-window", nil, "recovery `WINDOWS` to compare, such as 7d,14d; 0d keeps no backup (default that of each policy)")
 	flags.StringVar(&opts.like, "like", "", "take the platform, segment size, log rate and image settings from `TARGET`, scaled down")
 	flags.StringVar(&opts.transcript, "transcript", "", "like --like, for the target in the transcript `FILE`")
 	cmd.MarkFlagsMutuallyExclusive("platform", "like")

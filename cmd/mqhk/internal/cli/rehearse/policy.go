@@ -17,6 +17,12 @@ func (s *scenario) tasksFor(variants []policies.Policy, config *policies.Configu
 	on := func(target mq.Target) policies.Policy {
 		p := withoutFileTasks(policies.For(variants, target.Name)[0])
 		p.Tasks = slices.DeleteFunc(p.Tasks, func(t policies.Task) bool { return !t.Selects(target) })
+		if !p.Bundled { // the trial has no other policy from which to inherit
+			target.RecoveryWindow, _ = config.RecoveryWindowOf(target)
+			for i, task := range p.Tasks {
+				p.Tasks[i] = task.On(target)
+			}
+		}
 		return p
 	}
 	if s.Like != nil {
@@ -91,6 +97,8 @@ func adaptPolicy(p policies.Policy) policies.Policy {
 		schedule.Mode = policies.Apply
 		schedule.Trigger = nil
 		tasks[i].Schedule = &schedule
+		// Without a stated window, the trial would delete nothing, and there would be nothing to compare.
+		tasks[i].HasWindow = tasks[i].UsesStrategy()
 	}
 	p.StoreTasks = slices.Clone(p.StoreTasks)
 	for i, t := range p.StoreTasks {

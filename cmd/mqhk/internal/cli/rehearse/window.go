@@ -19,7 +19,7 @@ func parseWindows(values []string) ([]time.Duration, error) {
 	for _, value := range values {
 		window, err := policies.ParseDuration(value)
 		if err != nil || window < 0 || window > maxNights*day {
-			return nil, cliutil.Usagef("invalid --recovery-window %q: use a duration up to %dd, such as 14d, or 0d for none", value, maxNights)
+			return nil, cliutil.Usagef("invalid --recovery-window %q: use a duration up to %dd, such as 14d, or 0d", value, maxNights)
 		}
 		windows = append(windows, window)
 	}

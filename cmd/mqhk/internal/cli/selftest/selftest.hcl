@@ -12,6 +12,9 @@ store "vault" {
 policy "with-images" {
   extends = "conservative"
   store   = "vault"
+
+  recovery_window = "0s"
+
   task "diagnostics" "diagnostics" { enabled = false }
   task "configbackup" "configuration" { enabled = false }
 }
@@ -20,6 +23,9 @@ policy "with-images" {
 policy "keep-media" {
   extends = "conservative"
   store   = "vault"
+
+  recovery_window = "0s"
+
   task "diagnostics" "diagnostics" { enabled = false }
   task "configbackup" "configuration" { enabled = false }
   task "archive" "extents" {
@@ -29,6 +35,9 @@ policy "keep-media" {
 
 policy "keep-restart" {
   extends = "fast-startup"
+
+  recovery_window = "0s"
+
   task "diagnostics" "diagnostics" { enabled = false }
   task "configbackup" "configuration" { enabled = false }
   task "archive" "extents" {
