@@ -106,7 +106,6 @@ func readEveryStateTable(t *testing.T, l *Ledger) {
 	must(t, errorOf(l.RetiredWatches(ctx)))
 	must(t, errorOf(l.otherPrefixes(ctx, "QSG1")))
 	must(t, errorOf(l.LongestPromise(ctx, "QM1")))
-	must(t, errorOf(l.AllWindowPromises(ctx)))
 }
 
 func tablesAndColumns(t *testing.T, l *Ledger) []string {

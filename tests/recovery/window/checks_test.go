@@ -17,32 +17,8 @@ import (
 	"github.com/mqhk/mqhk/core/sim"
 )
 
-// model is what the test knows without asking mqhk.
-type model struct {
-	backups []backup // oldest first
-	runs    []run    // since the last failover, lost ledger or change of the window
-	// keptSince is the latest beginning that the configured window has had when mqhk could delete.
-	keptSince time.Time
-
-	recoveries int
-	recovered  []backup
-}
-
-type backup struct {
-	dir     string
-	started time.Time
-}
-
-type run struct {
-	started, ended time.Time
-	logs           []logState // of each member, before the run
-}
-
-// logState has the numbers of a log's current segment, and of the oldest that its recovery points need.
-type logState struct{ current, needed int }
-
-// apply makes a run, checks its report, and returns the time since which that calls backups usable.
-func (s *site) apply() time.Time {
+// apply makes a run and checks its report. It returns the longest window that the report has, or the zero value.
+func (s *site) apply() reportedWindow {
 	if s.isGroup() { // the site's own job
 		s.must(s.sim("mqsc", s.members[0], "BACKUP CFSTRUCT(*)"))
 		s.advance(time.Minute)
@@ -51,21 +27,35 @@ func (s *site) apply() time.Time {
 	output, runErr := s.mqhk("run", "--apply", "--format", "json", "--fail-on", "never")
 	r.ended = s.now()
 	s.runs = append(s.runs, r)
-	s.keptSince = later(s.keptSince, r.ended.Add(-s.policy.window))
 
 	var report record.Record
 	if err := json.Unmarshal([]byte(output), &report); err != nil {
 		s.t.Fatal(err, runErr)
 	}
-	task := report.Targets[0]
-	s.note("# at %s: logs %+v, window %+v", r.started.Format(time.RFC3339), r.logs, task.Recovery.Window)
-	s.checkFindings(task.Findings)
+	var window record.Window
+	var findings []finding.Finding
+	for _, task := range report.Targets {
+		findings = append(findings, task.Findings...)
+		if w := task.Recovery.Window; w != nil && w.Seconds > window.Seconds {
+			window = *w
+		}
+	}
+	s.note("# at %s: logs %+v, window %+v, promise %+v", r.started.Format(time.RFC3339), r.logs, window, window.Promise)
+	s.checkFindings(findings)
 	s.hasOtherLedger = false
-	isFirstRun := func(f finding.Finding) bool { return f.Code == finding.FirstRun }
-	if !slices.ContainsFunc(task.Findings, isFirstRun) { // which skips its actions
+	if !finding.Has(findings, finding.FirstRun) { // which skips its actions
 		s.check(runErr)
 	}
-	return s.checkWindow(task.Recovery.Window, r)
+
+	stated := s.policy.stated()
+	if s.policy.isStated() || s.isZOS() {
+		s.expire(r.ended, stated)
+		s.promised = min(s.promised, stated)
+	}
+	if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
+		s.promise(stated)
+	}
+	return s.checkWindow(window, r)
 }
 
 func (s *site) checkFindings(findings []finding.Finding) {
@@ -74,19 +64,31 @@ func (s *site) checkFindings(findings []finding.Finding) {
 			continue
 		}
 		s.note("# %s %s: %s", f.Severity, f.Code, f.Message)
-		if f.Code == finding.CopyMarked && s.hasOtherLedger { // it does not know where the window begins, so it rightly keeps more
-			continue
-		}
-		if f.Code == finding.SegmentMissing || f.Code == finding.SegmentAtRisk || strings.Contains(f.Message, "window") {
+		isAboutWindow := strings.Contains(f.Message, "window")
+		switch {
+		case f.Code == finding.CopyMarked && s.hasOtherLedger: // it does not know where the window begins, so it rightly keeps more
+		case f.Code == finding.WindowMissing && !s.policy.isStated():
+		case f.Code == finding.BackupUnusable && s.policy.window == 0: // on z/OS
+		case f.Code == finding.SegmentMissing || f.Code == finding.SegmentAtRisk || isAboutWindow:
 			s.t.Fatalf("false alarm: %s: %s", f.Code, f.Message)
 		}
 	}
 }
 
-func (s *site) checkWindow(w *record.Window, r run) time.Time {
-	window := s.policy.window
-	if w == nil || w.UsableSince == "" || w.Seconds != int64(window.Seconds()) {
-		s.t.Fatalf("the window of %s is reported as %+v", window, w)
+type reportedWindow struct {
+	usableSince time.Time
+	isPromised  bool // an earlier window binds
+}
+
+func (s *site) checkWindow(w record.Window, r run) reportedWindow {
+	stated := s.policy.stated()
+	window := time.Duration(w.Seconds) * time.Second
+	isPromised := w.Promise != nil
+	if window < stated || isPromised != (window > stated) || stated > 0 && w.UsableSince == "" {
+		s.t.Fatalf("the window of %s is reported as %+v", stated, w)
+	}
+	if w.UsableSince == "" {
+		return reportedWindow{isPromised: isPromised}
 	}
 	since := s.parseTime(w.UsableSince)
 	begin := r.ended.Add(-window)
@@ -100,16 +102,22 @@ func (s *site) checkWindow(w *record.Window, r run) time.Time {
 	} else if from := s.parseTime(w.HoldsFrom); !from.Equal(since.Add(window)) || from.Before(r.started) {
 		s.t.Fatalf("the window %+v has a wrong holds_from", w)
 	}
-	return since
+	return reportedWindow{since, isPromised}
 }
 
-// promisedBackups returns those that the report or the configuration promises, oldest first.
-func (s *site) promisedBackups(usableSince time.Time) []backup {
-	begin := s.now().Add(-s.policy.window).Add(time.Minute) // the window moves on until the restore
-	return slices.DeleteFunc(slices.Clone(s.backups), func(b backup) bool {
-		isPromised := b.started.After(usableSince) || b.started.After(s.keptSince)
-		return !isPromised || b.started.Before(begin)
-	})
+type targetStatus struct {
+	State    string
+	Findings []finding.Finding
+	Window   struct {
+		UsableSince time.Time `json:"usable_since"`
+	}
+}
+
+func (s *site) status() targetStatus {
+	var status struct{ Targets []targetStatus }
+	s.check(json.Unmarshal([]byte(s.must(s.mqhk("status", "--format", "json", "--fail-on", "never"))), &status))
+	s.note("# status: %+v", status.Targets[0])
+	return status.Targets[0]
 }
 
 // useCopy replaces the site with a copy, until the returned function is called. The copy has the
@@ -143,8 +151,8 @@ func (s *site) rollForward(backups ...backup) error {
 			return fmt.Errorf("the backup of %s rolls forward to\n%swant\n%s", b.started, got, want)
 		}
 		s.recoveries++
-		if !slices.Contains(s.recovered, b) {
-			s.recovered = append(s.recovered, b)
+		if !slices.Contains(s.recovered, b.dir) {
+			s.recovered = append(s.recovered, b.dir)
 		}
 	}
 	discard()
@@ -167,7 +175,7 @@ func (s *site) messages() string {
 func (s *site) checkBounded(runs []run) {
 	last := runs[len(runs)-1]
 	lastBeforeWindowOf := func(of run) int {
-		begin := of.started.Add(-s.policy.window)
+		begin := of.started.Add(-s.policy.stated())
 		return slices.IndexFunc(runs, func(r run) bool { return r.ended.After(begin) }) - 1
 	}
 	beforeWindow := lastBeforeWindowOf(last)

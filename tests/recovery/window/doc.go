@@ -2,22 +2,25 @@
 //
 // A site has one target, a random workload, and a backup job that never tells mqhk. Between the
 // runs, the operator records images, prunes, and changes the strategy, the use of the store and
-// the window. Runs are missed, ledgers are lost, the target's clock jumps, and a second host with
-// its own ledger takes over and hands back. Each site ends with a time without such events.
+// the window. The operator also gives backups up, and may take that back. Runs are missed, ledgers
+// and policy files are lost, and the target's clock jumps. A second host takes over and hands back,
+// with the same ledger or its own, and perhaps with another window. Each site ends with a time
+// without such events.
 //
 // After each run, the test checks that:
 //
-//  1. a backup rolls forward to exactly the committed messages, if the report calls it usable or
-//     if it has never been outside the configured window. This is tried in a copy of the site:
-//     with the oldest such backup and a random one, and at the end with all;
+//  1. a backup rolls forward to exactly the committed messages, if the report calls it usable, or
+//     if it was not given up and has never been outside both the stated window and its promise.
+//     This is tried in a copy of the site: with the oldest such backup and a random one, and at
+//     the end with all;
 //  2. the reported window is the whole window, or reaches back to the first run after the last
-//     failover, lost ledger or change of the window, and says when it will be whole;
+//     failover, lost ledger, give-up or change of the window, and says when it will be whole;
 //  3. no alarm is about the window or about missing log.
 //
 // At the end, it also checks that:
 //
-//  4. the recovery points still move, and neither the system nor the store has log from before
-//     the points of the last run before the window. The store, and z/OS, may be one run behind.
+//  4. all promises run out, the recovery points still move, and neither the system nor the store has
+//     log from before the points of the last run before the last window. The store, and z/OS, may be one run behind.
 //
 // Messages and recovery points come from the simulator, and segments from the file system. The
 // package must not import mqhk's observers or its retention rule.

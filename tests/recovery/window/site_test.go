@@ -92,13 +92,18 @@ func (k kind) needsStore() bool { return k.name == "multi-archive" }
 
 type policy struct {
 	window        time.Duration
+	lacksWindow   bool          // the file has no such line, and window is 0
+	secondWindow  time.Duration // of a second policy in its own file; 0 without that file
 	strategy      string
 	unsaved       string
 	hasStore      bool
 	recordsImages bool
 }
 
-// A site is a target with two hosts, which share all but their state directories.
+func (p policy) stated() time.Duration { return max(p.window, p.secondWindow) }
+func (p policy) isStated() bool        { return !p.lacksWindow || p.secondWindow > 0 }
+
+// A site is a target with two hosts, which share all but their state directories and their windows.
 type site struct {
 	kind
 	model
@@ -110,8 +115,9 @@ type site struct {
 	policy policy
 
 	host, otherHost string
-	alwaysNameStore bool // see forgetStore
-	hasOtherLedger  bool // than at the last run
+	lostWindow      time.Duration // the secondWindow of a file that is lost
+	alwaysNameStore bool          // see forgetStore
+	hasOtherLedger  bool          // than at the last run
 }
 
 func newSite(t *testing.T, k kind, r *rand.Rand, period time.Duration) *site {
@@ -160,18 +166,29 @@ func drawStart(t *testing.T, r *rand.Rand, period time.Duration) time.Time {
 
 func (s *site) setPolicy(p policy) {
 	s.policy = p
+	s.writePolicy("nightly", p)
+	if p.secondWindow == 0 {
+		s.check(os.RemoveAll(s.path("mqhk.d/production.hcl")))
+		return
+	}
+	p.window = p.secondWindow
+	p.lacksWindow = false
+	s.writePolicy("production", p)
+}
+
+func (s *site) writePolicy(name string, p policy) {
 	plugin := "archive"
 	if s.platform == "ibmi" {
 		plugin = "journal"
 	}
 	lines := []string{
-		`policy "nightly" {`, `mode = "apply"`,
+		fmt.Sprintf("policy %q {", name), `mode = "apply"`,
 		fmt.Sprintf(`task %q "logs" {`, plugin),
 		fmt.Sprintf(`targets = ["%s/*"]`, s.platform),
 		fmt.Sprintf("strategy = %q", p.strategy),
 		fmt.Sprintf("unsaved = %q", p.unsaved),
 	}
-	if p.window > 0 {
+	if !p.lacksWindow {
 		lines = append(lines, fmt.Sprintf(`recovery_window = "%.0fh"`, p.window.Hours()))
 	}
 	if p.hasStore || s.alwaysNameStore {
@@ -182,7 +199,7 @@ func (s *site) setPolicy(p policy) {
 	} else {
 		lines = append(lines, fmt.Sprintf("config { record_images = %t }", p.recordsImages))
 	}
-	s.configure("policy.hcl", append(lines, "}", "}")...)
+	s.configure(name+".hcl", append(lines, "}", "}")...)
 }
 
 // startWorkload starts applications that put the given number of messages in each period, and begin
@@ -225,7 +242,7 @@ func (s *site) backUp() {
 	started := s.now()
 	dir := filepath.Join(s.dir, "backups", started.Format("0102-150405"))
 	s.must(s.sim("fault", target, "backup", dir))
-	s.backups = append(s.backups, backup{dir, started})
+	s.backups = append(s.backups, backup{dir: dir, started: started, promised: s.promised})
 	if !s.isZOS() {
 		s.restart()
 	}

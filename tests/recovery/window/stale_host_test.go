@@ -1,7 +1,6 @@
 package window
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"slices"
@@ -21,13 +20,13 @@ type difference struct {
 }
 
 var differences = []difference{
-	{"no-window", func(c *hostConfig) { c.window = 0 }},
+	{"zero-window", func(c *hostConfig) { c.window = 0 }},
+	{"no-window", func(c *hostConfig) { c.window, c.lacksWindow = 0, true }},
 	{"shorter", func(c *hostConfig) { c.window /= 3 }},
 	{"one-run-shorter", func(c *hostConfig) { c.window -= stalePeriod }},
 	{"no-archiving", func(c *hostConfig) { c.window, c.strategy, c.unsaved, c.hasStore = 0, "conservative", "delete", false }},
 	{"another-store", func(c *hostConfig) { c.vault = "other-vault" }},
 	{"longer", func(c *hostConfig) { c.window *= 2 }},
-	{"same", func(*hostConfig) {}},
 }
 
 const stalePeriod = 6 * time.Hour
@@ -41,15 +40,13 @@ type hostConfig struct {
 type pair struct {
 	*site
 	first, second hostConfig
-	// wasBroken is set if a backup could not be rolled forward since the first host's last run.
-	wasBroken bool
-	alarms    int
-	needed    []int // for each backup, the oldest segment of the recovery points just before it
+	// covered is the number of backups that the promise of the first host covers.
+	covered int
 }
 
-// TestStaleHost lets two hosts run and prune in a random order. After each command, the first host
-// must have an alarm if a backup in its window does not roll forward. It may have one only if that is
-// true of a backup since the last run before the longer window, or was true after its own last run.
+// TestStaleHost lets two hosts run and prune in a random order. After each command, the backups that the
+// first host has promised must roll forward, and it must report no loss. Only a host with another store
+// can take their log away, and the status of the first host is then not ok.
 func TestStaleHost(t *testing.T) {
 	testrun.Integration(t)
 	server := pgtest.Start(t)
@@ -59,7 +56,7 @@ func TestStaleHost(t *testing.T) {
 		for i, d := range differences {
 			for j, k := range kinds {
 				isImpossible := k.isZOS() && (d.name == "no-archiving" || d.name == "another-store")
-				if isImpossible || isSample && (d.name != "no-window" || k.name != "multi-manual") {
+				if isImpossible || isSample && (d.name != "zero-window" || k.name != "multi-manual") {
 					continue
 				}
 				t.Run(fmt.Sprint(d.name, "/", k.name, "/", number), func(t *testing.T) {
@@ -111,25 +108,9 @@ func (p *pair) play() {
 			p.checkStatus()
 		}
 	}
-
-	// The second host is corrected and takes all runs, or the window is shortened on both.
-	if oneOf(p.rand, true, false) || p.second.window == 0 || p.second.vault != p.first.vault {
-		p.second.policy, p.second.vault = p.first.policy, p.first.vault
-	} else {
-		p.first.window = min(p.first.window, p.second.window)
-		p.second.window = p.first.window
-	}
-	for range 4 {
-		p.nextPeriod(p.second)
-	}
-	p.t.Logf("%d of the checks found an alarm", p.alarms)
-	p.command(p.first, "run")
-	if p.checkStatus() {
-		p.t.Error("the alarm outlasts the window")
-	}
 }
 
-// nextPeriod ends with an apply, and a backup that needs the log from the recovery points of that run.
+// nextPeriod ends with an apply and a backup.
 func (p *pair) nextPeriod(host hostConfig) {
 	p.use(p.first)
 	p.advance(stalePeriod + time.Minute)
@@ -138,10 +119,12 @@ func (p *pair) nextPeriod(host hostConfig) {
 		p.advance(time.Minute)
 	}
 	p.recordImages()
-	p.needed = append(p.needed, p.logs()[0].needed)
 	p.command(host, "run --apply")
 	p.use(host)
 	p.backUp()
+	if host.window >= p.first.window {
+		p.covered = len(p.backups)
+	}
 	p.checkStatus()
 }
 
@@ -150,64 +133,30 @@ func (p *pair) command(host hostConfig, line string) {
 	p.use(host)
 	_, err := p.mqhk(strings.Fields(line)...)
 	p.note("# %.1000v", err)
-	if host.name == p.first.name && strings.HasPrefix(line, "run") {
-		p.wasBroken = false
-	}
 }
 
-// checkStatus compares the status of the first host with real recoveries, and reports whether it has an alarm.
-func (p *pair) checkStatus() bool {
+// checkStatus compares the status of the first host with real recoveries.
+func (p *pair) checkStatus() {
 	p.use(p.first)
-	output, err := p.mqhk("status", "--format", "json")
-	var status struct {
-		Targets []struct {
-			Findings []finding.Finding
-			Window   struct {
-				UsableSince time.Time `json:"usable_since"`
-			}
-		}
-	}
-	p.check(json.Unmarshal([]byte(output), &status))
-	reported := status.Targets[0]
-	hasAlarm := slices.ContainsFunc(reported.Findings, func(f finding.Finding) bool { return f.Code == finding.SegmentMissing })
-	p.note("# status: %+v", reported)
-	if hasAlarm && err == nil {
-		p.t.Fatal("the status has an alarm, but exits with 0")
+	status := p.status()
+	hasLoss := finding.Has(status.Findings, finding.SegmentMissing)
+	hasOtherStore := p.second.vault != p.first.vault
+
+	begin := p.now().Add(-p.first.window)
+	oldest := slices.IndexFunc(p.backups[:p.covered], func(b backup) bool { return b.started.After(begin) })
+	switch {
+	case hasLoss && !hasOtherStore:
+		p.t.Fatal("false alarm")
+	case oldest < 0 || p.rollsForward(p.backups[oldest]):
+	case !hasOtherStore || status.State == "ok":
+		p.t.Fatalf("the backup of %s does not roll forward, and the state is %s", p.backups[oldest].started, status.State)
 	}
 
-	oldest := p.oldestBackupIn(p.first.window)
-	isBroken := !p.rollsForward(p.backups[oldest])
-	// The status also shows the runs of the second host, which rightly report a loss in a longer window.
-	oldestOfBoth := p.oldestBackupIn(max(p.first.window, p.second.window))
-	p.wasBroken = p.wasBroken || isBroken || hasAlarm && p.mayLackLog(max(oldestOfBoth-1, 0))
-	switch {
-	case isBroken && !hasAlarm:
-		p.t.Fatalf("the backup of %s does not roll forward, but there is no alarm", p.backups[oldest].started)
-	case hasAlarm && !p.wasBroken:
-		p.t.Fatal("false alarm")
-	}
-	since := reported.Window.UsableSince
+	since := status.Window.UsableSince
 	usable := slices.IndexFunc(p.backups, func(b backup) bool { return !b.started.Before(since) })
-	if isBroken && !since.IsZero() && usable >= 0 && !p.rollsForward(p.backups[usable]) {
+	if !since.IsZero() && usable >= 0 && usable != oldest && !p.rollsForward(p.backups[usable]) {
 		p.t.Fatalf("the backup of %s is reported as usable, but does not roll forward", p.backups[usable].started)
 	}
-	if hasAlarm {
-		p.alarms++
-	}
-	return hasAlarm
-}
-
-// oldestBackupIn returns the index of the oldest backup inside a recovery window.
-func (p *pair) oldestBackupIn(window time.Duration) int {
-	begin := p.now().Add(-window)
-	return slices.IndexFunc(p.backups, func(b backup) bool { return b.started.After(begin) })
-}
-
-// mayLackLog reports whether a backup does not roll forward, or has lost the segment of its media
-// recovery point. mqhk assumes that it needs that segment; see docs/limits.md.
-func (p *pair) mayLackLog(i int) bool {
-	kept := append(p.segments("estate/systems/*/"+p.segmentFiles), p.storedSegments()...)
-	return !p.isZOS() && !slices.Contains(kept, p.needed[i]) || !p.rollsForward(p.backups[i])
 }
 
 // rollsForward tries a backup in a copy of the site, with the first host's store and without the shared ledger.

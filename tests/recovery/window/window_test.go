@@ -1,6 +1,7 @@
 package window
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"os"
@@ -66,13 +67,13 @@ func TestWindowOneRunTooShort(t *testing.T) {
 			p := policy{window: window, strategy: "conservative", unsaved: "delete", hasStore: k.needsStore()}
 			s.setPolicy(p)
 			s.startWorkload(150, 0)
-			var usableSince time.Time
+			var reported reportedWindow
 			for range 5 {
 				s.advance(time.Hour)
 				s.backUp()
 				s.advance(period - time.Hour)
 				s.recordImages()
-				usableSince = s.apply()
+				reported = s.apply()
 			}
 			cleanUp := func() {
 				for range 2 { // z/OS deletes one copy in a run, and a prune first marks a copy
@@ -82,14 +83,13 @@ func TestWindowOneRunTooShort(t *testing.T) {
 				}
 			}
 			cleanUp()
-			promised := s.promisedBackups(usableSince)
+			promised := s.promisedBackups(reported.usableSince)
 			s.check(s.rollForward(promised...))
 
-			p.window -= period
-			s.setPolicy(p)
+			s.giveUpBefore(s.now().Add(period - window))
 			cleanUp()
 			if err := s.rollForward(promised...); err == nil || !strings.Contains(err.Error(), k.missingLog) {
-				t.Errorf("with a window of %s, the check returns %v, want %s", p.window, err, k.missingLog)
+				t.Errorf("after a give-up of one run, the check returns %v, want %s", err, k.missingLog)
 			}
 		})
 	}
@@ -102,29 +102,43 @@ func (s *site) play() {
 	const eventfulRuns = 12
 	for range eventfulRuns {
 		s.passPeriod(s.drawEvent(), s.drawEvent())
-		usableSince := s.apply()
+		reported := s.apply()
 		if oneOf(s.rand, true, false) {
 			s.prune()
 		}
-		s.checkSomeBackups(usableSince)
+		s.checkSomeBackups(reported.usableSince)
 	}
 
-	var usableSince time.Time
-	calmRuns := int(s.policy.window/s.period) + 4
-	for range calmRuns {
-		s.passPeriod()
-		if !s.policy.recordsImages {
-			s.recordImages()
-		}
-		usableSince = s.apply()
-		s.prune()
-		s.checkSomeBackups(usableSince)
+	if s.policy.window == 0 {
+		s.setWindow(s.drawWindow())
 	}
-	s.check(s.rollForward(s.promisedBackups(usableSince)...))
+	calmRuns := int(s.policy.stated()/s.period) + 4
+	var reported reportedWindow
+	for run, lastRun := 1, calmRuns; run <= lastRun; run++ {
+		reported = s.passCalmPeriod()
+		if reported.isPromised && run > maxWindowPeriods {
+			s.t.Fatalf("an earlier window still binds after %d runs", run)
+		}
+		if reported.isPromised { // z/OS then needs two runs, and a prune another
+			lastRun = max(lastRun, run+3)
+		}
+	}
+	s.check(s.rollForward(s.promisedBackups(reported.usableSince)...))
 	s.checkBounded(s.runs[len(s.runs)-calmRuns:])
 	if s.recoveries == 0 {
 		s.t.Error("no backup was rolled forward")
 	}
+}
+
+func (s *site) passCalmPeriod() reportedWindow {
+	s.passPeriod()
+	if !s.policy.recordsImages {
+		s.recordImages()
+	}
+	reported := s.apply()
+	s.prune()
+	s.checkSomeBackups(reported.usableSince)
+	return reported
 }
 
 func (s *site) checkSomeBackups(usableSince time.Time) {
@@ -151,11 +165,11 @@ func (s *site) passPeriod(events ...func()) {
 }
 
 func (s *site) drawEvent() func() {
-	if oneOf(s.rand, true, false) {
+	if oneOf(s.rand, true, false, false) {
 		return oneOf(s.rand, s.recordImages, s.prune)
 	}
-	return oneOf(s.rand, s.changeStrategy, s.changeStrategy, s.changeWindow, s.changeWindow,
-		s.failOver, s.failOver, s.loseLedger, s.missRuns, s.shiftClock)
+	return oneOf(s.rand, s.changeStrategy, s.changeStrategy, s.changeWindow, s.changeWindow, s.changeWindow, s.loseOrReturnFile, s.loseOrReturnFile,
+		s.giveUp, s.failOver, s.failOver, s.loseLedger, s.missRuns, s.shiftClock)
 }
 
 func (s *site) recordImages() {
@@ -167,13 +181,17 @@ func (s *site) recordImages() {
 func (s *site) prune() {
 	if len(s.storedSegments()) > 0 {
 		s.must(s.mqhk("archive", "prune", target, "--apply"))
-		s.keptSince = later(s.keptSince, s.now().Add(-s.policy.window))
+		if s.policy.isStated() {
+			s.expire(s.now(), s.policy.stated())
+		}
 	}
 }
 
 func (s *site) changeStrategy() {
 	p := policy{
 		window:        s.policy.window,
+		lacksWindow:   s.policy.lacksWindow,
+		secondWindow:  s.policy.secondWindow,
 		strategy:      oneOf(s.rand, s.strategies...),
 		unsaved:       "delete",
 		recordsImages: oneOf(s.rand, true, true, false),
@@ -188,22 +206,92 @@ func (s *site) changeStrategy() {
 	s.setPolicy(p)
 }
 
-// drawWindow returns half a period to four periods.
-func (s *site) drawWindow() time.Duration { return s.period / 2 * time.Duration(1+s.rand.IntN(8)) }
+const maxWindowPeriods = 4
 
+// drawWindow returns half a period or more.
+func (s *site) drawWindow() time.Duration {
+	return s.period / 2 * time.Duration(1+s.rand.IntN(2*maxWindowPeriods))
+}
+
+// changeWindow is an edit. It may also write "0s", or lose the line.
 func (s *site) changeWindow() {
+	s.setWindow(oneOf(s.rand, s.drawWindow(), s.drawWindow(), s.drawWindow(), 0))
+	if s.policy.window == 0 && oneOf(s.rand, true, false) {
+		s.policy.lacksWindow = true
+		s.setPolicy(s.policy)
+	}
+}
+
+func (s *site) setWindow(window time.Duration) {
 	p := s.policy
-	p.window = s.drawWindow()
+	p.window = window
+	p.lacksWindow = false
 	s.setPolicy(p)
 	s.runs = nil
 }
 
+// loseOrReturnFile removes the file of the second policy, or brings it back. The status must not then
+// show what that policy has reported before.
+func (s *site) loseOrReturnFile() {
+	p := s.policy
+	if p.secondWindow > 0 {
+		s.lostWindow = p.secondWindow
+		p.secondWindow = 0
+	} else {
+		p.secondWindow = cmp.Or(s.lostWindow, s.drawWindow())
+	}
+	s.setPolicy(p)
+	s.runs = nil
+	if p.secondWindow > 0 && s.lostWindow > 0 && !s.hasOtherLedger { // only a run sees what the other host has done
+		s.checkSomeBackups(s.status().Window.UsableSince)
+	}
+}
+
+// giveUp gives up the backups from before now or an earlier time, or takes that back at once.
+func (s *site) giveUp() {
+	before := s.now().Add(-oneOf(s.rand, 0, s.period/2, s.period, 2*s.period))
+	if oneOf(s.rand, true, true, false) {
+		s.giveUpBefore(before)
+		return
+	}
+	if id, ok := s.noteGiveUp(before); ok {
+		s.must(s.mqhk("run", "--fail-on", "never"))
+		s.must(s.mqhk("note", "end", target, id))
+	}
+}
+
+func (s *site) giveUpBefore(before time.Time) {
+	if _, ok := s.noteGiveUp(before); !ok {
+		return
+	}
+	s.model.giveUp(before)
+	if before.Equal(s.now()) {
+		s.promised = min(s.promised, s.policy.stated())
+	}
+}
+
+// noteGiveUp returns the ID of the note, or false if mqhk rightly refuses it.
+func (s *site) noteGiveUp(before time.Time) (string, bool) {
+	text := before.Format(time.RFC3339Nano)
+	if before.Equal(s.now()) {
+		text = "now"
+	}
+	output, err := s.mqhk("note", "give-up", target, "--before", text)
+	if err != nil && (strings.Contains(err.Error(), "no run has recorded") || strings.Contains(err.Error(), "no recovery window keeps")) {
+		return "", false
+	}
+	return strings.Fields(s.must(output, err))[1], true
+}
+
+// failOver goes to a host with the same ledger or its own, and perhaps with another window.
 func (s *site) failOver() {
-	// Hosts of a z/OS target must share a ledger. Without that, they take each other's deletions
-	// for a loss, unless the absence was longer than a day.
-	if !s.isZOS() || s.period == day {
+	// Hosts of a z/OS target must share a ledger, because it has no mqhk.json.
+	if !s.isZOS() && oneOf(s.rand, true, true, false) {
 		s.host, s.otherHost = s.otherHost, s.host
 		s.forgetStore()
+	}
+	if oneOf(s.rand, true, false) {
+		s.changeWindow()
 	}
 	s.runs = nil
 	s.must(s.sim("fault", target, "crash"))
@@ -215,6 +303,9 @@ func (s *site) loseLedger() {
 	s.check(os.RemoveAll(s.path(s.host)))
 	s.runs = nil
 	s.forgetStore()
+	if s.isZOS() {
+		s.forgetPromises()
+	}
 }
 
 // forgetStore is called when the ledger is replaced by one that may not know the stored copies.
@@ -276,7 +367,7 @@ func (s *site) playHours(count int) {
 	s.startWorkload(60, 0)
 	for hour := range count {
 		s.passPeriod(s.backUp)
-		usableSince := s.apply()
+		usableSince := s.apply().usableSince
 		if hour > 0 { // the first run is a dry run
 			s.must(s.mqhk("plan", "--fail-on", "warning"))
 		}

@@ -2,16 +2,13 @@ package multiagent
 
 import (
 	"bytes"
-	"context"
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/connect/simconn"
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
@@ -111,49 +108,16 @@ func (p hostPair) withAgent(host string, now *time.Time, use func(*daemon.Daemon
 	}))
 }
 
-// recheck runs the agent of host "a" on a fast clock, until a run of it has made the promise wanted.
-func (p hostPair) recheck(isWanted func(ledger.WindowPromise) bool) {
-	const speed = 1000
-	start, err := simconn.ReadTime(filepath.Join(p.dir, "estate"))
-	must(p.t, err)
-	began := time.Now()
-	p.withAgent("a", &start, func(d *daemon.Daemon) {
-		d.Clock.Now = func() time.Time { return start.Add(speed * time.Since(began)) }
-		ctx, stop := context.WithCancel(p.t.Context())
-		defer stop()
-		d.Clock.After = func(wait time.Duration) <-chan time.Time {
-			if ctx.Err() != nil { // the run in progress needs real time to end
-				return time.After(wait)
-			}
-			return time.After(wait / speed)
-		}
-		done := make(chan error, 1)
-		go func() { done <- d.Serve(ctx) }()
-		isDone := func(promise ledger.WindowPromise) bool {
-			return promise.Includes(d.Ledger().HostID()) && isWanted(promise)
-		}
-		testrun.Until(p.t, "the recheck", func() bool {
-			promises, err := d.Ledger().WindowPromises(ctx, "QM1")
-			must(p.t, err)
-			return slices.ContainsFunc(promises, isDone)
-		})
-		stop()
-		must(p.t, testrun.Receive(p.t, done))
-	})
-}
-
 func TestDifferentRules(t *testing.T) {
 	testrun.Integration(t)
 	server := pgtest.Start(t)
 	t.Run("warning", func(t *testing.T) { testWarning(newHostPair(t, server)) })
-	t.Run("loss", func(t *testing.T) { testLoss(newHostPair(t, server)) })
+	t.Run("shorter", func(t *testing.T) { testShorter(newHostPair(t, server)) })
+	t.Run("other store", func(t *testing.T) { testOtherStore(newHostPair(t, server)) })
 	t.Run("given up", func(t *testing.T) { testGivenUp(newHostPair(t, server)) })
-	t.Run("shortened", func(t *testing.T) { testShortened(newHostPair(t, server)) })
 	t.Run("invalid at the start", func(t *testing.T) { testInvalidAtStart(newHostPair(t, server)) })
-	t.Run("retired", func(t *testing.T) { testRetired(newHostPair(t, server)) })
 	t.Run("unknown store", func(t *testing.T) { testUnknownStore(newHostPair(t, server)) })
 	t.Run("own instance", func(t *testing.T) { testOwnInstance(newHostPair(t, server)) })
-	t.Run("removed", func(t *testing.T) { testRemoved(newHostPair(t, server)) })
 }
 
 var strictStatus = []string{"status", "--fail-on", "warning"}
@@ -193,52 +157,34 @@ func testWarning(p hostPair) {
 	})
 }
 
-// The alarm needs no run of the promising host, and outlasts its rechecks and the runs of the other.
-func testLoss(p hostPair) {
+// A host with a shorter window keeps the log that the other has promised, until an operator gives it up.
+func testShorter(p hostPair) {
 	p.fillWindow()
-	p.configure("b", `recovery_window = "1d"`, "")
-	p.expect("b", 0, "", "run", "--apply")
-	p.expect("a", 3, "has deleted it under another configuration", "status")
-	otherStore := "store \"docs\" {\nkind = \"directory\"\npath = \"../docs\"\n}\nqueue_manager"
-	for _, change := range [][]string{{`"1d"`, `"2d"`}, {`"1d"`, `"20h"`}, {"queue_manager", otherStore}, nil} {
-		p.configure("a", change...)
-		p.expect("a", 3, "has deleted it under another configuration", "status")
-	}
-	p.recheck(func(promise ledger.WindowPromise) bool {
-		losses, _ := promise.Losses()
-		return len(losses) == 0 || !strings.Contains(losses[0].Message, "another configuration")
-	})
-	p.expect("b", 0, "", "run", "--apply")
-	p.expect("a", 3, "CRITICAL segment-missing", "status")
-	p.expect("a", 3, "inside the recovery window", "archive", "restore", "QM1", "--needed", "--dry-run")
-	p.expect("a", 3, "Backups started after", "status", "--verbose")
+	p.configure("b", `"1d"`, `"0s"`)
+	p.expect("b", 0, "earlier window of 1d binds", "run", "--apply", "--fail-on", "warning")
+	p.expect("a", 0, "", "archive", "restore", "QM1", "--needed", "--dry-run")
+	p.expect("b", 1, "last 1d", "eligible", "QM1", "S0000000.LOG")
 
-	now := time.Now()
-	p.withAgent("a", &now, func(a *daemon.Daemon) {
-		p.withAgent("b", &now, func(b *daemon.Daemon) {
-			if !a.Status(p.t.Context()).Covers("QM1", "nightly/extents") || b.Status(p.t.Context()).Covers("QM1", "nightly/extents") {
-				p.t.Error("only the host that sees the loss may notify of it, and of its end")
-			}
-		})
-	})
-	p.sim("advance", "24h")
-	p.expect("a", 0, "", "run")
-	p.expect("a", 0, "", "status")
+	p.expect("a", 0, "stay usable", "note", "give-up", "QM1", "--before", "now")
+	p.expect("b", 0, "deleted", "run", "--apply", "--fail-on", "warning")
+	p.expect("a", 0, "", strictStatus...)
+	p.expect("a", 0, "will be fully covered from", "run", "--fail-on", "warning")
 }
 
-// An agent shortens its promise without a run, so the window can be set back at once.
-func testShortened(p hostPair) {
-	p.shorten()
-	p.withAgent("a", new(time.Now()), func(*daemon.Daemon) {})
-	p.setBack()
-
-	p.configure("a", `"1d"`, `"2d"`) // a longer window needs a run, which the agent makes
-	p.sim("advance", "1h")
-	p.recheck(func(promise ledger.WindowPromise) bool { return promise.Window == 48*time.Hour })
+// A host notices that the other has moved log to a store that it does not have, even before it makes a run.
+func testOtherStore(p hostPair) {
+	p.fillWindow()
+	must(p.t, os.Mkdir(filepath.Join(p.dir, "other"), 0o700))
+	p.configure("b", `"delete"`, `"save"`, "../vault", "../other")
+	p.expect("b", 0, "deleted", "run", "--apply")
+	p.expect("a", 3, filepath.Join(p.dir, "other"), strictStatus...)
+	p.expect("a", 3, "CRITICAL segment-missing", "run")
+	p.expect("b", 0, "", "run", "--apply")
+	p.expect("a", 3, filepath.Join(p.dir, "other"), strictStatus...)
 }
 
-// An agent that cannot read its policy keeps the promise of its window. One that cannot read its
-// ledger block creates no other ledger, and opens the shared one after the correction.
+// An agent that cannot read its policy tells the other hosts. One that cannot read its ledger block
+// creates no other ledger, and opens the shared one after the correction.
 func testInvalidAtStart(p hostPair) {
 	p.expect("a", 0, "", "run")
 	for mistake, hasLedger := range map[[2]string]bool{{"unsaved", "unsavd"}: true, {"MQHK_LEDGER_URL", "MQHK_UNSET"}: false} {
@@ -252,33 +198,14 @@ func testInvalidAtStart(p hostPair) {
 			}
 			p.configure("a")
 			d.Reload(p.t.Context())
-			promises, err := d.Ledger().WindowPromises(p.t.Context(), "QM1")
-			if len(promises) != 1 || !promises[0].Includes(d.Ledger().HostID()) {
-				p.t.Errorf("%s: the promises are %v (error %v)", mistake[1], promises, err)
+			if l := d.Ledger(); l == nil || !l.IsShared() {
+				p.t.Errorf("%s: the ledger is %v after the correction", mistake[1], l)
 			}
 		})
 	}
 	if _, err := os.Stat(filepath.Join(p.dir, "a", service.LedgerDirName, ledger.FileName)); err == nil {
 		p.t.Error("the agent has created an SQLite ledger")
 	}
-}
-
-func (p hostPair) shorten() {
-	p.fillWindow()
-	p.configure("a", `"1d"`, `"1h"`)
-	p.configure("b", `"1d"`, `"1h"`)
-	p.expect("b", 0, "deleted", "run", "--apply", "--fail-on", "warning")
-	p.expect("a", 0, "", strictStatus...)
-}
-
-func testRetired(p hostPair) {
-	p.shorten()
-	p.configure("b")
-	p.expect("b", 3, "segment-missing", "status")
-	host, err := os.Hostname()
-	must(p.t, err)
-	p.expect("b", 0, "is retired", "agent", "retire", host)
-	p.expect("b", 0, "will be fully covered from", "run", "--fail-on", "warning")
 }
 
 // The dry run of a host without the store neither raises nor ends an alarm on the other.
@@ -295,40 +222,17 @@ func testUnknownStore(p hostPair) {
 	p.expect("a", 3, "CRITICAL store-unreadable", "status")
 }
 
-// The alarm of a loss ends for good if both hosts make the edit of its remedy, and then undo it.
+// One give-up ends the alarm of a loss on both hosts.
 func testGivenUp(p hostPair) {
 	p.fillWindow()
 	p.sim("fault", "QM1", "lose-extent", "S0000001.LOG")
-	p.expect("a", 3, `recovery_window = "2h"`, "run")
+	p.expect("a", 3, "mqhk note give-up", "run")
 	p.expect("b", 3, "segment-missing", "run")
-	p.expect("b", 3, "each run on all hosts of QM1", "status")
-	p.expect("a", 0, "", "hold", "QM1", "--reason", "lost-log")
-	for _, window := range []string{`"2h"`, `"1d"`} {
-		for _, host := range []string{"a", "b"} {
-			p.configure(host, `"1d"`, window)
-			p.expect(host, 0, "", "run")
-		}
-	}
+	p.expect("a", 0, "", "note", "give-up", "QM1", "--before", "now")
+	p.expect("b", 0, "", "run")
+	p.expect("a", 0, "", "status")
 	p.expect("a", 0, "", "run", "--apply")
 	p.expect("b", 0, "", "status")
-}
-
-func testRemoved(p hostPair) {
-	p.fillWindow()
-	p.configure("a", `recovery_window = "1d"`, "")
-	p.configure("b", `recovery_window = "1d"`, "")
-	p.expect("b", 0, "deleted", "run", "--apply", "--fail-on", "warning")
-	p.expect("a", 0, "", strictStatus...)
-	p.withAgent("a", new(time.Now()), func(*daemon.Daemon) {})
-	p.setBack()
-}
-
-func (p hostPair) setBack() {
-	p.t.Helper()
-	p.configure("a")
-	p.configure("b")
-	p.expect("a", 0, "", "status")
-	p.expect("a", 0, "will be fully covered from", "run", "--fail-on", "warning")
 }
 
 // Each host has only the target of its own instance in its configuration. A failover still ends no alarm.
