@@ -47,7 +47,7 @@ func (r *logReader) findZeroed(extents []extentAtOffset, states extentStates, ol
 		}
 	}
 	r.reportZeroed(restorable, "", restoreAdvice)
-	r.reportZeroed(lost, "", "a recovery would fail and no store has a copy, so record media images (rcdmqimg) now; then note and take a new backup, and end the older notes")
+	r.reportZeroed(lost, "", "a recovery would fail and no store has a copy, so record media images (rcdmqimg) now")
 	r.reportZeroed(unarchivable, finding.UnneededLog, "the queue manager waits for a copy that cannot be made, so release each with SET LOG ARCHIVED")
 	return zeroed
 }
