@@ -262,10 +262,16 @@ func (e Evidence) diskFinding(d disk.Disk) (finding.Finding, bool) {
 	if d.Replica || d.Size == 0 {
 		return finding.Finding{}, false
 	}
-	if e.growthUntilNextRun()+d.Excess(finding.CriticalPercent) < 0 {
+	excess := e.growthUntilNextRun() + d.Excess(finding.CriticalPercent)
+	if excess < 0 {
 		return finding.Finding{}, false
 	}
 	reason := fmt.Sprintf("at about %s a day, it may be %d%% full before the next run", humanize.Bytes(w.Growth.BytesPerDay), finding.CriticalPercent)
+	for _, t := range e.Tasks {
+		if kept := w.KeptLog[t.Name]; kept.Duration > 0 { // an earlier apply could not remove that log either
+			return disk.WithWaysToFree(d.Forecast(w.Target, reason+"; "+kept.Reason), max(excess, 1)), true
+		}
+	}
 	return d.Forecast(w.Target, reason).WithRemedy("Enlarge the disk, or let an apply run sooner: schedule it more often, or shorten the blackout."), true
 }
 

@@ -138,6 +138,11 @@ func (a Alarm) WithNextStep() finding.Finding {
 	return a.withRemedy(fmt.Sprintf("Run `mqhk plan --target {target} --need %dMiB`, which shows the ways to free space.", (a.need+mebibyte-1)/mebibyte))
 }
 
+// WithWaysToFree returns f with a remedy that leads to "mqhk plan --need" for so many bytes.
+func WithWaysToFree(f finding.Finding, bytes int64) finding.Finding {
+	return Alarm{Finding: f, need: bytes}.WithNextStep()
+}
+
 // WithOptions returns the finding for the report of "mqhk plan --need" itself.
 func (a Alarm) WithOptions() finding.Finding {
 	return a.withRemedy("This report shows the ways to free space.")
