@@ -120,7 +120,7 @@ func (l LogDisk) Alarm(target string, warningPercent int, now time.Time) (Alarm,
 // than any earlier day, those days say nothing about its remaining hours. A critical alarm then assumes that
 // the present growth goes on.
 func (l LogDisk) announcedTime(severity finding.Severity) time.Time {
-	full := l.fullAt(l.busiestDay(), l.Measured.Add(maxForecast))
+	full := l.fullAt(l.expectedDay(), l.Measured.Add(maxForecast))
 	if severity < finding.Critical {
 		return full
 	}
@@ -170,8 +170,10 @@ func (l LogDisk) Severity(now time.Time) finding.Severity {
 	switch {
 	case l.Size == 0:
 		return finding.Info
-	case l.isCritical(now):
+	case l.isFullSoon(l.expectedDay(), now):
 		return finding.Critical
+	case l.isFullSoon(l.busiestDay(), now): // another batch would not fit
+		return finding.Warning
 	case l.Kept.ExpectedUse > l.Used()-l.Excess(finding.CriticalPercent):
 		return finding.Warning
 	case l.Kept.LastSeverity > finding.Info && !l.fullAt(l.busiestDay(), l.Kept.At.Add(l.Kept.Wait)).IsZero():
@@ -184,31 +186,45 @@ func (l LogDisk) Severity(now time.Time) finding.Severity {
 // plan were log. Only a new plan measures the log again.
 func (l LogDisk) MayBeCritical(now time.Time) bool {
 	l.Kept.MaxBytesPerDay += l.History.growthSince(l.Kept.At)
-	return l.isCritical(now)
+	return l.isFullSoon(l.expectedDay(), now)
 }
 
-// isCritical reports whether the kept log will fill the disk so soon after now that a person is needed.
-func (l LogDisk) isCritical(now time.Time) bool {
+// isFullSoon reports whether days with this growth would fill the disk so soon after now that a person is needed.
+func (l LogDisk) isFullSoon(growth dayProfile, now time.Time) bool {
 	if l.Size == 0 || l.Kept.Duration == 0 || !l.History.coversDay() {
 		return false
 	}
 	isFullWithin := func(wait time.Duration, growth dayProfile) bool { return !l.fullAt(growth, now.Add(wait)).IsZero() }
-	busiest := l.busiestDay()
 	if l.Kept.LastSeverity != finding.Critical {
-		return isFullWithin(criticalWithin, busiest)
+		return isFullWithin(criticalWithin, growth)
 	}
 	// A few more free bytes can move the time from one evening to the next morning. That must not end the alarm.
-	return isFullWithin(stillCriticalWithin, busiest) || isFullWithin(stillCriticalWithin, evenDay(int64(busiest.total())))
+	return isFullWithin(stillCriticalWithin, growth) || isFullWithin(stillCriticalWithin, evenDay(int64(growth.total())))
 }
 
-// busiestDay returns the growth of the log on the busiest of the last seven days. The lower bound is
-// less exact than the measurements, so it replaces them only if they are clearly below it.
+// expectedDay returns the growth of the log that a coming day must have room for. That is the
+// busiest day, unless it was a batch that is over.
+func (l LogDisk) expectedDay() dayProfile {
+	ordinary, hadBatch := l.History.dayWithoutBatch()
+	if !hadBatch || l.isUnderstated(l.History.busiestDay()) {
+		return l.busiestDay()
+	}
+	return ordinary.atMost(l.Kept.MaxBytesPerDay)
+}
+
+// busiestDay returns the growth of the log on the busiest of the last seven days.
 func (l LogDisk) busiestDay() dayProfile {
 	busiest := l.History.busiestDay().atMost(l.Kept.MaxBytesPerDay)
-	if busiest.total() < 0.75*float64(l.Kept.MinBytesPerDay) {
+	if l.isUnderstated(busiest) {
 		return evenDay(l.Kept.MinBytesPerDay)
 	}
 	return busiest
+}
+
+// isUnderstated reports whether the lower bound replaces the measurements of the busiest day. The
+// bound is less exact, so the measurements must be clearly below it.
+func (l LogDisk) isUnderstated(busiest dayProfile) bool {
+	return busiest.total() < 0.75*float64(l.Kept.MinBytesPerDay)
 }
 
 // fullAt returns when the disk is full if it grows like this each day, and mqhk removes log as soon

@@ -14,7 +14,7 @@ var monday = time.Date(2026, 6, 1, 0, 0, 0, 0, time.UTC)
 
 // officeWeek is the growth in MiB per hour on each day from Monday. The busiest day has
 // 240 MiB, and the average day less than 100 MiB.
-var officeWeek = []int64{4, 4, 10, 4, 4, 0, 0}
+var officeWeek = []int64{4, 6, 10, 4, 4, 0, 0}
 
 // measure returns the history of hourly measurements, given the MiB per hour on each day.
 func measure(days ...int64) History {
@@ -99,6 +99,27 @@ func TestAlarm(t *testing.T) {
 				t.Errorf("got %q, want it to begin with the time %s", alarm.Text("QM1"), test.fullAt)
 			}
 		})
+	}
+}
+
+func TestForecastAfterBatch(t *testing.T) {
+	for name, test := range map[string]struct {
+		days []int64 // MiB per hour
+		want finding.Severity
+	}{
+		"the batch has just ended":   {[]int64{1, 1, 1, 1, 20}, finding.Critical},
+		"an ordinary day since":      {[]int64{1, 1, 1, 1, 20, 1}, finding.Warning},
+		"two batches":                {[]int64{1, 20, 1, 1, 20, 1}, finding.Critical},
+		"an ordinary day is too big": {[]int64{15, 15, 15, 15, 40, 15}, finding.Critical},
+		"a weekend":                  {[]int64{18, 20, 18, 0, 0}, finding.Critical},
+		"the only working day":       {[]int64{20, 0, 0}, finding.Critical},
+	} {
+		l := newLogDisk(340, measure(test.days...))
+		l.Kept.MinBytesPerDay = 24 * slices.Max(test.days) * mebibyte
+		l.Kept.LastSeverity = finding.Critical
+		if got := l.Severity(l.Measured); got != test.want {
+			t.Errorf("%s: got %v, want %v", name, got, test.want)
+		}
 	}
 }
 

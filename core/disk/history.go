@@ -11,6 +11,8 @@ const (
 	historyHours = 7*24 + 1
 	// minHistory counts as a day of measurements. The second nightly run may start early.
 	minHistory = 20 * time.Hour
+	// A day is exceptional if it has more than exceptionalFactor times the growth of any other day.
+	exceptionalFactor = 2
 )
 
 // History is the growth of a disk in each hour of the last seven days.
@@ -75,7 +77,7 @@ func (h History) surgePerHour() int64 {
 	}
 	n := len(h.Hours)
 	earlier := History{End: h.End.Add(-day), Hours: h.Hours[:n-24]}
-	if float64(h.growthSince(earlier.End.Add(time.Hour))) <= 2*earlier.busiestDay().total() {
+	if float64(h.growthSince(earlier.End.Add(time.Hour))) <= exceptionalFactor*earlier.busiestDay().total() {
 		return 0
 	}
 	return max(h.Hours[n-2], h.Hours[n-1], 0) // the last hour has only begun
@@ -84,15 +86,36 @@ func (h History) surgePerHour() int64 {
 // busiestDay returns the 24 consecutive hours with the most growth. An hour in which the usage fell
 // counts as 0, because deleting old log does not make a day less busy.
 func (h History) busiestDay() dayProfile {
-	var latest, busiest dayProfile
+	busiest, _ := h.findBusiestDay()
+	return busiest
+}
+
+// findBusiestDay returns the busiest day, and the index in h.Hours of the hour after it.
+func (h History) findBusiestDay() (busiest dayProfile, end int) {
+	var latest dayProfile
 	first := h.End.Add(-time.Duration(len(h.Hours)-1) * time.Hour)
 	for i, bytes := range h.Hours {
 		latest[(first.UTC().Hour()+i)%len(latest)] = float64(max(bytes, 0))
 		if latest.total() > busiest.total() {
 			busiest = latest
+			end = i + 1
 		}
 	}
-	return busiest
+	return busiest, end
+}
+
+// dayWithoutBatch returns the second busiest day, and whether the busiest was a batch that is over: it is
+// exceptional, also in comparison with the last 24 hours. In the first days it may be the only working day.
+func (h History) dayWithoutBatch() (ordinary dayProfile, hadBatch bool) {
+	if !h.coversWorkingDay() {
+		return dayProfile{}, false
+	}
+	busiest, end := h.findBusiestDay()
+	others := History{End: h.End, Hours: slices.Clone(h.Hours)}
+	clear(others.Hours[max(end-24, 0):end])
+	ordinary = others.busiestDay()
+	lastDay := float64(h.growthSince(h.End.Add(time.Hour - day)))
+	return ordinary, busiest.total() > exceptionalFactor*max(ordinary.total(), lastDay)
 }
 
 // dayProfile is the growth of a disk in bytes, by the hour of the day in UTC.
