@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/progress"
 )
@@ -257,7 +258,10 @@ func (c Checker) setVerified(ctx context.Context, stored recovery.Copy, at time.
 		return nil
 	}
 	err := catalog.SetVerified(ctx, stored, at)
-	if errors.Is(err, store.ErrBusy) { // another host is changing the manifest
+	switch {
+	case errors.Is(err, store.ErrBusy): // another host is changing the manifest
+		return nil
+	case errors.Is(err, fsys.ErrDiskFull), errors.Is(err, fsys.ErrQuotaFull): // the copy was read, and only stays due
 		return nil
 	}
 	return err
