@@ -95,7 +95,7 @@ func planBlocker(g planGroup, plan record.Target) string {
 		return "The task failed: " + plan.Error
 	case finding.Has(plan.Findings, finding.WindowMissing):
 		return "No policy sets recovery_window for this target, so backups may need its log. All commands below are commented out."
-	case plan.IsBlocked() && !isRemedial(plan):
+	case plan.IsBlocked() && slices.ContainsFunc(plan.Findings, finding.Finding.BlocksAllLog) && !isRemedial(plan):
 		return "Findings block deletion on this target. All commands below are commented out."
 	case g.hasAlternatives():
 		return "Several policies were planned for this target. Their plans are mutually exclusive, so " +

@@ -352,6 +352,8 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 		}
 		if p.blocksOnlyMember {
 			item = append(item, plain("This blocks deletion on that member."))
+		} else if p.BlocksDeletion && p.Code == finding.StoreUnreadable {
+			item = append(item, plain("This blocks the deletion of log that needs a copy."))
 		} else if p.BlocksDeletion {
 			item = append(item, plain(blocksDeletionNote))
 		}

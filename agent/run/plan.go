@@ -123,7 +123,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 	if err != nil {
 		return proposal{}, err
 	}
-	p.canArchive = j.request.Storage.CanArchive
+	p.canArchive = j.request.Storage.CanArchive && !finding.Has(p.Plan.Findings, finding.StoreUnreadable)
 	p.Directories = files.inodes
 	p.Doubts = files.refused
 	p.Plan.Findings = append(p.Plan.Findings, files.findings...)

@@ -64,7 +64,7 @@ type Code string
 type Finding struct {
 	Code           Code        `json:"code"`                      // see docs/reference/findings.md
 	Severity       Severity    `json:"severity"`                  // info, warning or critical
-	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // nothing is deleted on the target, or on the member of a group that it is about
+	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // nothing is deleted on the target, or on the member of a group that it is about; store-unreadable blocks only what depends on a copy
 	Object         string      `json:"object,omitempty"`          // what it is about, such as a structure or a store; empty for the whole target
 	Measurement    Measurement `json:"measurement,omitzero"`      // the value that caused it, if any
 	Message        string      `json:"message"`                   // what was observed
@@ -142,6 +142,10 @@ const ConsoleGap = "gap in the console log"
 
 // ExtentHeaders is the object of a [NotChecked] finding that extents were not checked for zeros.
 const ExtentHeaders = "extent headers"
+
+// BlocksAllLog reports whether f blocks deletion, and is not just about copies. An unreadable store
+// casts no doubt on the segments on the system, so it blocks only what depends on a copy.
+func (f Finding) BlocksAllLog() bool { return f.BlocksDeletion && f.Code != StoreUnreadable }
 
 // IsBlockingFault reports whether f blocks deletion because something is wrong or unknown, unlike
 // a hold or a limit. A reply that is not understood is only a warning, but hides as much.

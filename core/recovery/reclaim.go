@@ -213,7 +213,7 @@ func (p reclaimPlanner) deleteUnsaved(path reclaimPath) reclaimPath {
 		return path
 	}
 	path.rule.Unsaved = DeleteUnsaved
-	return p.extend(path, CostDeleteUnsaved)
+	return p.withImages(p.extend(path, CostDeleteUnsaved), CostDeleteUnsaved)
 }
 
 // shortenWindow adds the longest window that reaches the goal. If none does, it adds the longest of
@@ -357,11 +357,14 @@ func (p reclaimPlanner) imageBytes(path reclaimPath, freed int64) int64 {
 // frees reports whether segment i leaves the disk under its verdict, and whether it is archived first.
 // A queue manager that waits for copies removes an unneeded segment when it is told of the copy.
 func (d *decider) frees(i int) (isFreed, needsCopy bool) {
-	verdict := d.verdicts[i]
+	verdict, waitsForStore := d.withStore[i]
+	if !waitsForStore {
+		verdict = d.verdicts[i]
+	}
 	if verdict.Kind == Archive && verdict.Reason == reasonNotArchived {
 		return i < min(d.recoveryStart(Restart), d.recoveryStart(Media)), true
 	}
-	return verdict.Kind.Deletes(), verdict.Kind == ArchiveDelete
+	return verdict.Kind.Deletes(), verdict.Kind == ArchiveDelete || waitsForStore
 }
 
 // shorterWindows returns the shorter windows that release more log, longest first. Each is the longest

@@ -44,7 +44,8 @@ func (d *decider) checkNeededReadable() {
 	}
 	anyRecovery := func(kind RangeKind) bool { return kind != Hold }
 	guaranteed := func(kind RangeKind) bool { return kind != Hold && d.rule.Strategy.keepsOnSystem(kind) }
-	if lost.count > 0 && !d.copiesUnknown {
+	d.lacksNeededLog = lost.count > 0
+	if d.lacksNeededLog && !d.copiesUnknown {
 		ranges, impact := d.describeImpact(lost.lastIndex, anyRecovery)
 		d.blockAndReport(finding.SegmentMissing, "%s: %s needed by %s, but neither on the system nor in a store: %s", d.QueueManager, lost, ranges, impact)
 		d.adviseOnNotes(lost.lastIndex)

@@ -68,7 +68,7 @@ func (inv Inventory) MayHideSegments() bool {
 	return len(inv.Segments) == 0 || slices.ContainsFunc(inv.Findings, finding.Finding.HidesSegments)
 }
 
-func blocksDeletion(f finding.Finding) bool { return f.BlocksDeletion }
+func blocksDeletion(f finding.Finding) bool { return f.BlocksAllLog() }
 
 // lastGap returns the index of the newest segment that can be read neither on the system nor in
 // a store, or -1.

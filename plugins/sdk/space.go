@@ -91,7 +91,8 @@ type ImageOption struct {
 	space.Step
 	Commands   []string `json:"commands,omitzero"`
 	OldestUnit string   `json:"oldest_unit,omitzero"` // see [space.AfterImages]
-	// NeedsLimitsLifted is set if they help only without the recovery window and the limits of the task.
+	// NeedsLimitsLifted is set if they help only without the recovery window and the limits of the task,
+	// or without the copies that an unreadable store cannot take.
 	NeedsLimitsLifted bool `json:"needs_limits_lifted,omitzero"`
 
 	// DueBytes is the likely size of the images that the task records by itself as soon as DueFromFree

@@ -61,7 +61,10 @@ func (e Env) RememberLocation(ctx context.Context, target mq.Target, snap snapsh
 	if err != nil {
 		return err
 	}
-	if c.last.Path != "" && snap.IncompleteReason() != "" { // the path may be only a guess
+	mayBeGuess := slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool {
+		return slices.ContainsFunc(inv.Findings, finding.Finding.BlocksAllLog)
+	})
+	if c.last.Path != "" && mayBeGuess {
 		return nil
 	}
 	if reflect.DeepEqual(c.last, c.current) || c.move != "" || c.impersonated != "" {

@@ -225,6 +225,9 @@ func (p Planner) withLimitsOfTwoRuns() Planner {
 func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageOption {
 	option := p.imageOptionUnderRule(ctx, input)
 	relaxed := p.withoutLimits()
+	if p.isStoreUnreadable() { // log can then leave only without a copy
+		relaxed.Request.Retention.Unsaved = recovery.DeleteUnsaved
+	}
 	if option.IsTaken() || relaxed.Request.Retention == p.Request.Retention {
 		return option
 	}
@@ -504,7 +507,8 @@ func (p Planner) describeImages(lag mediaLag, units openUnits, history sdk.Image
 	if len(images.Removals) >= len(superfluous) || images.IsPinned {
 		return images
 	}
-	images.IsHeld = images.IsHeld || p.isStoreUnreadable()
+	waitsForCopy := after.Remover != recovery.ByHousekeeper || keeps.Reason == recovery.Reason(finding.StoreUnreadable)
+	images.IsHeld = images.IsHeld || waitsForCopy && p.isStoreUnreadable()
 	firstKept := superfluous[len(images.Removals)]
 	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
 	relaxed, _ := p.withoutLimits().removalsAfterImages(after, superfluous)

@@ -56,7 +56,7 @@ func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Findi
 
 	var options recovery.ReclaimPlan
 	// Raising an exceeded limit is one of the steps.
-	isObstacle := func(f finding.Finding) bool { return f.BlocksDeletion && f.Code != finding.PercentLimitExceeded }
+	isObstacle := func(f finding.Finding) bool { return f.BlocksAllLog() && f.Code != finding.PercentLimitExceeded }
 	switch i := slices.IndexFunc(r.Findings, isObstacle); {
 	case i >= 0 || r.IsBlocked:
 		options.Blocked = r.Findings[max(i, 0)].Message

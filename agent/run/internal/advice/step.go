@@ -127,6 +127,9 @@ func (r Request) storeObstacles(ctx context.Context, store storecheck.Checker, l
 	if store.Task.Store == "" {
 		return []string{fmt.Sprintf(howToDeclareStore, "")}
 	}
+	if finding.Has(r.Findings, finding.StoreUnreadable) {
+		return []string{"a store cannot be read; correct the cause that the finding store-unreadable names"}
+	}
 	if obstacles := store.Obstacles(ctx, logPath); len(obstacles) > 0 {
 		return obstacles
 	}

@@ -90,7 +90,7 @@ func (snap Snapshot) IncompleteReason() string { return snap.firstBlocking().Mes
 
 // IncompleteReasonFor is like [Snapshot.IncompleteReason] for the log that has a segment. A doubt
 // about one member of a group says nothing about the segments of the others, and one about the
-// site's backups says nothing about any.
+// site's backups or about a store says nothing about any.
 func (snap Snapshot) IncompleteReasonFor(id recovery.SegmentID) string {
 	inventories := snap.Inventories
 	if i := slices.IndexFunc(inventories, func(inv recovery.Inventory) bool { return inv.QueueManager == id.QueueManager }); i >= 0 {
@@ -98,7 +98,7 @@ func (snap Snapshot) IncompleteReasonFor(id recovery.SegmentID) string {
 	}
 	for _, inv := range inventories {
 		for _, f := range inv.Findings {
-			if f.BlocksDeletion && f.Code != finding.BackupUnusable {
+			if f.BlocksAllLog() && f.Code != finding.BackupUnusable {
 				return f.Message
 			}
 		}
