@@ -52,7 +52,7 @@ func (s *site) apply() reportedWindow {
 		s.expire(r.ended, stated)
 		s.promised = min(s.promised, stated)
 	}
-	if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.BlocksDeletion }) {
+	if !slices.ContainsFunc(findings, func(f finding.Finding) bool { return f.BlocksDeletion || f.Code == finding.FirstRun }) {
 		s.promise(stated)
 	}
 	return s.checkWindow(window, r)
