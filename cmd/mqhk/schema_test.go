@@ -84,6 +84,10 @@ func TestReportsMatchSchema(t *testing.T) {
 	for _, example := range examples {
 		validate(`"health"`, "plan", "--transcript", example)
 	}
+	const stated = "policy \"site\" {\nextends = \"conservative\"\nrecovery_window = \"0s\"\n}\n"
+	if err := os.WriteFile(filepath.Join(dir, "config", "policy.hcl"), []byte(stated), 0o600); err != nil {
+		t.Fatal(err)
+	}
 	validate(`"reclaim"`, "plan", "--transcript", "../../examples/qm1.mqt", "--need", "150MiB")
 
 	t.Chdir(dir) // the simulator keeps its files in the working directory

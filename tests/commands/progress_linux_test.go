@@ -152,6 +152,7 @@ func (tt terminalTest) expectBar(line, label string, interrupt bool, wantStatus 
 func TestProgressBars(t *testing.T) {
 	testrun.Integration(t)
 	tt := newTerminalTest(t)
+	harness.WriteFile(t, filepath.Join(tt.dir, "mqhk.d", "policy.hcl"), harness.ZeroWindow)
 	tt.onPipe("run --policy fast-startup")
 	tt.expectBar("run --policy fast-startup --apply --log-level info", "archiving QM1", false, 0, `^\d\d:\d\d:\d\d INF plan executed `)
 	tt.expectBar("archive verify", "verifying", false, 0, `\ASTORE .*\n.* verified$`)

@@ -222,7 +222,7 @@ func TestDiskFullPageIBMiWindow(t *testing.T) {
 	)
 	setPolicy := func(r *pageRunner, mode, window string) {
 		r.setIBMiPolicy("conservative", mode)
-		r.addToPolicy("recovery_window = \"" + window + "\"\n")
+		r.editFile("mqhk.d/policy.hcl", `"0s"`, `"`+window+`"`)
 	}
 	hasFirstReceiver := func(r *pageRunner) bool { return r.run("find estate -name 'AMQA000000*'") != "" }
 	// Each function returns the oldest backup that must survive.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 // writeOrders writes the example transcript of ORDERS to name in the runner's directory,
@@ -59,6 +60,7 @@ func TestExitProgramForcedCommand(t *testing.T) {
 		t.Skip("the script needs bash and GNU coreutils")
 	}
 	runner := newPageRunner(t, "guides/eligible.md")
+	harness.WriteFile(t, filepath.Join(runner.dir, "mqhk.d", "policy.hcl"), harness.ZeroWindow)
 	old := runner.writeOrders("old.mqt")
 	clock := regexp.MustCompile(`(?m)^>>> CLOCK .*$`)
 	current := clock.ReplaceAllString(old, ">>> CLOCK "+time.Now().UTC().Format(time.RFC3339))

@@ -167,6 +167,7 @@ func TestSavedPlansPage(t *testing.T) {
 	checkOldest := func(want string) { runner.match("ls '"+host.Root+"/log/QM1/active'", "^"+want) }
 	runner.run("mqhk init")
 	runner.run("mqhk run")
+	runner.editFile("etc/mqhk/policy.hcl", `# recovery_window = "16d"`, `recovery_window = "0s"`)
 	runner.beforeCommand = map[string]func(){"mqhk run --plan tonight.plan --apply": func() { checkOldest("S0000100") }}
 	runner.runSteps()
 	checkOldest("S0000108")
@@ -180,6 +181,7 @@ func TestHoldsPage(t *testing.T) {
 	runner.run("mqhk init")
 	runner.run("mqhk run")
 	runner.editFile("etc/mqhk/policy.hcl", `mode = "plan"`, `mode = "apply"`)
+	runner.editFile("etc/mqhk/policy.hcl", `# recovery_window = "16d"`, `recovery_window = "0s"`)
 	runner.beforeCommand = map[string]func(){
 		"mqhk hold lift 40": func() {
 			runner.run("mqhk run --apply")

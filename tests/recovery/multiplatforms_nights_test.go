@@ -66,6 +66,8 @@ func newMultiplatformsNightsTest(t *testing.T, policy string) *multiplatformsNig
 	store := "store \"vault\" {\n  kind = \"directory\"\n  path = \"../vault\"\n  same_filesystem = true\n}\n"
 	if policy == "fast-startup" { // in mode apply, it would also constrain the others
 		store += harness.WithoutImages(policy)
+	} else {
+		store += harness.ZeroWindow
 	}
 	if err := os.WriteFile(filepath.Join(n.dir, "mqhk.d", "store.hcl"), []byte(store), 0o600); err != nil {
 		t.Fatal(err)

@@ -5,5 +5,6 @@ tar -xzf "$ARCHIVE" "$@"
 find . -path '*/mqhk.d/policy.hcl' | while read -r policy; do
   sed -i 's/min_age/recovery_window/' "$policy"
   grep -q 'mode *= "apply"' "$policy" || sed -i '/extends/a\  mode = "apply"' "$policy"
-  sed -i '/extends/a\  recovery_window = "0s"' "$policy" # a window in a task overrides it
+  # A window in a task overrides this one.
+  grep -q 'recovery_window = "0s"' "$policy" || sed -i '/extends/a\  recovery_window = "0s"' "$policy"
 done
