@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/rogpeppe/go-internal/testscript"
+
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
 	"github.com/mqhk/mqhk/internal/testutil/fastexit"
 	"github.com/mqhk/mqhk/plugins/journal"
@@ -24,6 +26,10 @@ func TestMain(m *testing.M) {
 		serve.Plugin(nosyPlugin{})
 		return
 	}
+	if strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-eager") {
+		serve.Plugin(eagerPlugin{})
+		return
+	}
 	if os.Getenv("STEPS") != "" {
 		serveHangingPlugin()
 		return
@@ -36,4 +42,13 @@ func TestMain(m *testing.M) {
 	harness.Main(m)
 }
 
-func TestScripts(t *testing.T) { harness.RunScripts(t) }
+func TestScripts(t *testing.T) {
+	params := harness.ScriptParams(t)
+	setup := params.Setup
+	eager := harness.ThirdPartyPluginFile(t, "eager")
+	params.Setup = func(env *testscript.Env) error {
+		env.Setenv("EAGER", eager)
+		return setup(env)
+	}
+	harness.RunScriptsWith(t, params)
+}
