@@ -8,13 +8,15 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger/internal/sqlite"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 const moveAdvice = `see "Move from SQLite" in docs/guides/postgresql.md`
 
 // Import copies the active holds and notes of the SQLite ledger in dir to the database at
 // options.URL, and returns how many were new. They keep their times and log positions.
-// Ended notes are copied too, because they can retain log; see [Ledger.noteLines].
+// Ended notes are copied too, because they can retain log; see [Ledger.noteLines]. So are the
+// promised recovery windows, which z/OS has nowhere else.
 //
 // The SQLite ledger is never changed. The shared ledger can be used once it has a copy of
 // every active hold and note.
@@ -26,6 +28,10 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 	if err != nil {
 		return 0, err
 	}
+	promises, err := readLocalPromises(ctx, dir)
+	if err != nil {
+		return 0, fmt.Errorf("reading the SQLite ledger in %s: %w", dir, err)
+	}
 	l, err := connectShared(ctx, dir, options, false /* readOnly */)
 	if err != nil {
 		return 0, fmt.Errorf("opening the ledger in %s: %w", Location(dir, options.URL), err)
@@ -35,6 +41,14 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 		return 0, err
 	}
 	err = l.update(ctx, "importing holds and notes", func(w *writeTx) error {
+		for target, list := range promises {
+			add := func(s *WindowState) {
+				s.Promises = recovery.LatestPromises(append(s.Promises, withoutPassed(list, s.GivenUp.Passes)...))
+			}
+			if _, err := w.updateWindowState(target, add); err != nil {
+				return err
+			}
+		}
 		missing, err := missingEntries(ctx, w.tx, entries)
 		if err != nil {
 			return err
@@ -61,6 +75,33 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 		return 0, err
 	}
 	return imported, l.shareHead(ctx)
+}
+
+// readLocalPromises returns the promises of the SQLite ledger in dir, by target.
+func readLocalPromises(ctx context.Context, dir string) (_ map[string][]recovery.Promise, err error) {
+	db, err := sqlite.OpenReadOnly(ctx, dir, Options{}.sqliteOptions())
+	if err != nil {
+		return nil, err
+	}
+	l := newLedger(db.DB, dir, Options{})
+	l.readOnly = true
+	defer func() { err = errors.Join(err, l.Close()) }()
+	if err := l.migrateInMemory(ctx); err != nil {
+		return nil, err
+	}
+	targets, err := queryAll(ctx, l.state, scanText, "SELECT target FROM window_promise")
+	if err != nil {
+		return nil, err
+	}
+	promises := map[string][]recovery.Promise{}
+	for _, target := range targets {
+		state, err := readWindowState(ctx, l.state, target)
+		if err != nil {
+			return nil, err
+		}
+		promises[target] = state.Promises
+	}
+	return promises, nil
 }
 
 // checkImported returns an error if the SQLite ledger in dir has entries that protect

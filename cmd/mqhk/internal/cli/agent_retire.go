@@ -17,8 +17,6 @@ func (a *app) agentRetireCommand() *cobra.Command {
 agent-lost. Run it on any host that uses the same ledger. HOST is the name that
 "mqhk status" shows.
 
-The ledger also forgets the recovery window of that host, even if the host had no
-agent. mqhk then no longer checks that the log for that recovery window exists.
 The runs, holds, notes and copies stay. If an agent starts on that host again, it
 is listed again.
 
