@@ -365,6 +365,35 @@ func TestUnneededSegmentsBecomeBackupPoints(t *testing.T) {
 	check(old, "0s AMQA000009")
 }
 
+// The window of the last apply, and those of the hosts of a shared ledger, become promises. A loss that such
+// a host has recorded stays an alarm, because its backup points count as reported again.
+func TestOldWindowsBecomePromises(t *testing.T) {
+	const day = 24 * time.Hour
+	old, dir := oldLedger(t)
+	for i, window := range []time.Duration{30 * day, 16 * day, 90 * day} {
+		rec := testRecord(fmt.Sprint(i), firstNight.Add(time.Duration(i)*day))
+		rec.DryRun = i == 2
+		rec.Targets[0].Observed = rec.Run.Started
+		rec.Targets[0].Recovery.Window = &record.Window{Seconds: int64(window.Seconds())}
+		addRun(t, old, rec)
+	}
+	points := []recovery.BackupPoint{{At: firstNight.Add(-day), Segment: "S0000001.LOG"}, {At: firstNight, Segment: "S0000002.LOG"}}
+	must(t, old.RecordBackupPoints(t.Context(), "east", map[string][]recovery.BackupPoint{"QM1": points}))
+	mustExec(t, old, "INSERT INTO window_promise VALUES ('east', ?)",
+		fmt.Sprintf(`[{"window": %d, "hosts": [{"name": "mq1", "renewed": %q}], "logs": {"QM1": {"since": %[2]q}}}]`, 4*day, firstNight.Format(time.RFC3339)))
+
+	readAndMigrate(t, dir, func(l *Ledger) {
+		for target, want := range map[string]time.Duration{"ORDERS": 16 * day, "east": 4 * day} {
+			if got, err := l.LongestPromise(t.Context(), target); got != want || err != nil {
+				t.Errorf("%s has a promise of %s (error %v), want %s", target, got, err, want)
+			}
+		}
+		if got, err := l.PromisedSegments(t.Context(), "east"); !slices.Equal(got, []string{"S0000002.LOG"}) || err != nil {
+			t.Errorf("the promised backups begin in %v (error %v)", got, err)
+		}
+	})
+}
+
 // Every alarm of an old version can be ended.
 func TestOldAlarms(t *testing.T) {
 	old, dir := oldLedger(t)

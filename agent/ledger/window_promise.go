@@ -56,11 +56,14 @@ func (l *Ledger) LongestPromise(ctx context.Context, target string) (time.Durati
 		return 0, nil
 	}
 	state, err := readWindowState(ctx, l.state, target)
-	var longest time.Duration
-	for _, p := range state.Promises {
+	return state.longestPromise(), err
+}
+
+func (s WindowState) longestPromise() (longest time.Duration) {
+	for _, p := range s.Promises {
 		longest = max(longest, p.Window())
 	}
-	return longest, err
+	return longest
 }
 
 // promiseHistory returns the rows for the promises on a target's log, in the ledger and in the sidecar.
@@ -88,10 +91,24 @@ func (l *Ledger) promiseHistory(ctx context.Context, target string, sidecar Side
 			history = append(history, row)
 		}
 	}
-	if sidecar.GivenUpBefore.After(own.GivenUp.Before) && !sidecar.GivenUpBefore.After(now) {
-		history = append(history, agentstate.Observation{At: sidecar.GivenUpBefore.UTC(), Kind: agentstate.GivenUpKind})
+	if released := releasedElsewhere(own, sidecar, now); !released.IsZero() {
+		history = append(history, agentstate.Observation{At: released.UTC(), Kind: agentstate.ReleasedElsewhereKind})
 	}
 	return history, err
+}
+
+// releasedElsewhere returns the value of [recovery.BackupHistory.ReleasedElsewhere]. Another host may remove
+// the log that an operator has given up there, and that which has left the window that this ledger has promised.
+func releasedElsewhere(own WindowState, sidecar Sidecar, now time.Time) time.Time {
+	var released time.Time
+	if len(own.Promises) > 0 && !now.IsZero() {
+		released = slices.MinFunc([]time.Time{sidecar.ReleasedBefore, now.Add(-own.longestPromise())}, time.Time.Compare)
+	}
+	givenUp := sidecar.GivenUpBefore
+	if givenUp.After(released) && givenUp.After(own.GivenUp.Before) && !givenUp.After(now) {
+		return givenUp
+	}
+	return released
 }
 
 // promisesOfLog returns the state of a target with the promises of the other targets that have its log. listed

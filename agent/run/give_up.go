@@ -45,8 +45,12 @@ func (r *runner) withWayToGiveUp(ctx context.Context, j job, findings []finding.
 			before = now
 		}
 	}
+	run := "mqhk run --target {target}"
+	if j.mayApply() && !j.policy.Bundled && !j.policy.External && !j.target.IsTranscript { // it also removes the log before the gap
+		run += " --apply"
+	}
 	advice := "If the log is lost for good, end this alarm with `" + r.giveUpCommand(ctx, j, recovery.FormatGiveUpTime(before)) + "`, " +
-		"and then `mqhk run --target {target}`. That gives up the backups from before that time."
+		"which gives up the backups from before that time. Then run `" + run + "`."
 	if isPresent && !r.isRecorded {
 		advice = "If the log is lost for good, run `mqhk run --target {target}`, which prints the command that ends this alarm."
 	}

@@ -23,13 +23,13 @@ const RevertedKind = "reverted"
 // The kinds of [Observation] for a recovery window. A new one has no hyphen, so that it cannot be the name of a
 // plugin's sample.
 const (
-	BackupPointKind   = "backup-point"   // a [recovery.BackupPoint]; on z/OS, Segment is the member
-	PromisedPointKind = "promised-point" // one that is promised
-	ClockKind         = "clock"          // At is the agent's present time
-	ReleasedKind      = "released"       // At is [recovery.BackupHistory.ReleasedBefore]
-	GiveUpPointKind   = "giveup_point"   // the point of a [recovery.GiveUp]
-	GivenUpKind       = "giveup_time"    // At is [recovery.BackupHistory.GivenUpElsewhere]
-	PromiseKind       = "promise"        // a [recovery.Promise]; Position has its seconds, and Segment its state
+	BackupPointKind       = "backup-point"       // a [recovery.BackupPoint]; on z/OS, Segment is the member
+	PromisedPointKind     = "promised-point"     // one that is promised
+	ClockKind             = "clock"              // At is the agent's present time
+	ReleasedKind          = "released"           // At is [recovery.BackupHistory.ReleasedBefore]
+	GiveUpPointKind       = "giveup_point"       // the point of a [recovery.GiveUp]
+	ReleasedElsewhereKind = "released_elsewhere" // At is [recovery.BackupHistory.ReleasedElsewhere]
+	PromiseKind           = "promise"            // a [recovery.Promise]; Position has its seconds, and Segment its state
 	// UnneededKind says that no recovery needed the segment. Only a transcript of 0.1.0 or 0.2.0 has such rows.
 	UnneededKind = "unneeded"
 )
@@ -161,8 +161,8 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 		point.IsGiveUp = true
 		point.Promised = len(h.Past) > 0 && h.Past[len(h.Past)-1].Promised
 		h.Past = append(h.Past, point)
-	case GivenUpKind:
-		h.GivenUpElsewhere = o.At
+	case ReleasedElsewhereKind:
+		h.ReleasedElsewhere = o.At
 	case PromiseKind:
 		seconds, _ := strconv.ParseInt(o.Position, 10, 64) // a window of 0 binds nothing
 		h.Promises = append(h.Promises, recovery.Promise{Seconds: seconds, At: o.At, IsEnded: o.Segment == promiseEnded, IsGivenUp: o.Lineage == promiseGivenUp})

@@ -39,9 +39,9 @@ type BackupHistory struct {
 	ReleasedBefore time.Time
 	// Promises has those of the ledger, and those of the file beside the log.
 	Promises []Promise
-	// GivenUpElsewhere is the time before which a host with another ledger has given up the backups. It
-	// explains why their log is gone, but releases none.
-	GivenUpElsewhere time.Time
+	// ReleasedElsewhere is the time before which a host with another ledger has had the right to remove the
+	// log of backups. It explains why that log is gone, but releases none.
+	ReleasedElsewhere time.Time
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
 	IsDormant bool
 	// Switches has, on z/OS, the time at which the first segment began, and then the time at which
@@ -199,7 +199,8 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 	firstUsable := d.firstUsablePoint(points)
 	var kept []BackupPoint
 	for i, p := range points {
-		p.Promised = i >= firstPromised && (p.Promised || i >= firstUsable)
+		isStillPromised := p.Promised && !p.At.Before(inv.Backups.ReleasedElsewhere)
+		p.Promised = i >= firstPromised && (isStillPromised || i >= firstUsable)
 		isSpare := i >= start-maxSparePoints && i >= firstUsable
 		if i >= start || isSpare {
 			kept = append(kept, p)

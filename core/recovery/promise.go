@@ -51,7 +51,7 @@ func (h BackupHistory) ageOf(t time.Time) time.Duration {
 // gone, and the promise has run out by the clock or was given up there.
 func (inv Inventory) isVoid(p Promise) bool {
 	history := inv.Backups
-	mayBeGone := history.Now.Sub(p.At) >= p.Window() || !history.GivenUpElsewhere.Before(p.At)
+	mayBeGone := history.Now.Sub(p.At) >= p.Window() || !history.ReleasedElsewhere.Before(p.At)
 	if !mayBeGone || len(history.Past) == 0 || inv.MayHideSegments() {
 		return false
 	}

@@ -256,7 +256,7 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 	giveUp, _ := history.lastGiveUp()
 	points := history.all()[giveUp:]
 	for i, p := range slices.Backward(points[:d.firstUsablePoint(points)]) {
-		if !p.Promised || p.At.Before(history.GivenUpElsewhere) {
+		if !p.Promised || p.At.Before(history.ReleasedElsewhere) {
 			continue
 		}
 		if p.At.After(begin) {

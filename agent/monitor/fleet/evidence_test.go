@@ -47,7 +47,7 @@ func TestWindowNeedsUndisputedEvidence(t *testing.T) {
 		"a constrained task":      {later(onEast(by("second"), "restore-first")), ""},
 		"another task failed":     {func(s *site) { s.plan(record.Target{Task: "second", Error: "refused"}) }, ""},
 		"a task without a log":    {later(record.Target{Name: "east", Policy: "p", Task: "files"}), ""},
-		"another policy":          {later(onEast(named(), "immediate")), "may have deleted"},
+		"another policy":          {later(onEast(named(), "immediate")), ""},
 		"a loss":                  {later(onEast(by("second", critical(finding.SegmentMissing, "")), "impossible")), "another run"},
 		"a damaged extent":        {later(onEast(by("second", critical(finding.SegmentDamaged, "S1")), "immediate")), "damaged"},
 		"a store task failed":     {func(s *site) { s.plan(record.Target{Task: "verify", Error: "refused"}) }, "a store"},

@@ -36,7 +36,7 @@ func (s *site) apply() reportedWindow {
 	var findings []finding.Finding
 	for _, task := range report.Targets {
 		findings = append(findings, task.Findings...)
-		if w := task.Recovery.Window; w != nil && w.Seconds > window.Seconds {
+		if w := task.Recovery.Window; w != nil && (w.Seconds > window.Seconds || window.UsableSince == "") {
 			window = *w
 		}
 	}

@@ -6,11 +6,13 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/daemon"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/mqhktest"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/testutil/pgtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
@@ -40,12 +42,18 @@ func TestMoveAndRestoreDatabase(t *testing.T) {
 	must(t, err)
 	_, err = local.AddNote(t.Context(), ledger.Note{Target: "QM0", Kind: ledger.DataBackup, Segment: "S0000001.LOG"})
 	must(t, err)
+	promise := func([]recovery.Promise) []recovery.Promise {
+		return []recovery.Promise{{Seconds: 3600, At: time.Now()}}
+	}
+	_, err = local.RenewPromises(t.Context(), ledger.Renewal{Targets: []string{"QM0"}, Renew: promise})
+	must(t, err)
 	must(t, local.Close())
 	s.writeLogs()
 	s.mqhk(state, "plan", false, "run mqhk history import")
 	s.mqhk(state, "history import", true, "imported: 1")
 	s.mqhk(t.TempDir(), "history import", false, "otherwise there is nothing to import")
 	s.mqhk(state, "note list", true, "S0000001.LOG")
+	s.mqhk(state, "plan --format json", true, `"stated_seconds": 0`)
 
 	s.mqhk(state, "hold QM0 --reason lost", true, `is "url" in the ledger block right?`)
 	pgtest.Exec(t, s.server.URL, "DELETE FROM audit_log WHERE kind = 'hold'")

@@ -161,7 +161,7 @@ func testWarning(p hostPair) {
 func testShorter(p hostPair) {
 	p.fillWindow()
 	p.configure("b", `"1d"`, `"0s"`)
-	p.expect("b", 0, "earlier window of 1d binds", "run", "--apply", "--fail-on", "warning")
+	p.expect("b", 0, "now state 0s", "run", "--apply", "--fail-on", "warning")
 	p.expect("a", 0, "", "archive", "restore", "QM1", "--needed", "--dry-run")
 	p.expect("b", 1, "last 1d", "eligible", "QM1", "S0000000.LOG")
 
@@ -175,7 +175,7 @@ func testShorter(p hostPair) {
 func testOtherStore(p hostPair) {
 	p.fillWindow()
 	must(p.t, os.Mkdir(filepath.Join(p.dir, "other"), 0o700))
-	p.configure("b", `"delete"`, `"save"`, "../vault", "../other")
+	p.configure("b", `"delete"`, `"save"`, "vault", "other")
 	p.expect("b", 0, "deleted", "run", "--apply")
 	p.expect("a", 3, filepath.Join(p.dir, "other"), strictStatus...)
 	p.expect("a", 3, "CRITICAL segment-missing", "run")
