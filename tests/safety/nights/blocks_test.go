@@ -51,7 +51,7 @@ func drawBlockDesign(n int, r *rand.Rand) blockDesign {
 	}
 	d := blockDesign{
 		extends: bundledPolicies[n%len(bundledPolicies)], hasAgent: n%2 == 0,
-		policy: layer{mode: oneOf(r, "apply", "apply", "plan"), store: "vault", window: window()}, task: task(),
+		policy: layer{mode: oneOf(r, "apply", "apply", "plan"), store: "vault", window: cmp.Or(window(), "0s")}, task: task(),
 		pruneMode: mode(), hasBlackout: r.IntN(2) == 0, blocks: map[string]targetBlock{},
 	}
 	for _, name := range oneOf(r, []string{"QM1"}, []string{"QM1", "ORDERS"}, []string{"ORDERS", "QM2"}) {

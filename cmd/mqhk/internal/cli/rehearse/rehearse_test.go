@@ -458,3 +458,20 @@ func TestOwnWindowThatHasNotFilled(t *testing.T) {
 		t.Errorf("error %v, want an invalid window", err)
 	}
 }
+
+// A policy without a window runs with the one that it inherits at the site. A bundled policy runs
+// with "0s", and so deletes.
+func TestPolicyWithoutWindow(t *testing.T) {
+	testrun.Integration(t)
+	s := newSmallSite(t, windowPolicy+`
+policy "heir" { extends = "conservative" }
+queue_manager "QM1" {
+  platform = "multiplatforms"
+  connection "local" {}
+}`)
+	r := s.rehearse(0, "--nights", "6", "--policy", "conservative", "--policy", "heir")
+	bundled, heir := r.Policies[0], r.Policies[1]
+	if bundled.Label() != "conservative" || heir.Label() != "heir (3d)" || bundled.TypicalDiskBytes >= heir.TypicalDiskBytes {
+		t.Errorf("the inherited window must use more disk than none: %q", r.Table())
+	}
+}
