@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
 )
@@ -83,10 +84,40 @@ func passedBy(giveUps []Note) (passes []recovery.Promise) {
 	return passes
 }
 
+// CompleteGiveUps ends the give-up notes of a target, and keeps their effect for good. A prune calls it before
+// it deletes copies. For an apply, see [Renewal].
+func (l *Ledger) CompleteGiveUps(ctx context.Context, target, run, by string) error {
+	err := l.update(ctx, "acting on the give-ups of "+target, func(w *writeTx) error {
+		notes, err := listedGiveUps(w.ctx, w.tx, target)
+		if err != nil {
+			return err
+		}
+		return w.completeGiveUps(notes, run, by)
+	})
+	if err != nil {
+		return err
+	}
+	return l.updateHead(ctx)
+}
+
+// GivenUpSince returns, by target, the time from which the backups remain after the give-ups that are final.
+func (l *Ledger) GivenUpSince(ctx context.Context) (map[string]time.Time, error) {
+	states, err := readWindowStates(ctx, l.state)
+	since := map[string]time.Time{}
+	for target, state := range states {
+		for _, point := range state.GivenUp.Points {
+			if point.At.After(since[target]) {
+				since[target] = point.At
+			}
+		}
+	}
+	return since, err
+}
+
 // completeGiveUps ends the notes on all their targets, and adds them to the state of each.
-func (w *writeTx) completeGiveUps(notes []Note, end liftBody) error {
+func (w *writeTx) completeGiveUps(notes []Note, run, by string) error {
 	for _, note := range notes {
-		entries, err := w.endNote(note, nil, end)
+		entries, err := w.endNote(note, nil, liftBody{By: by, Text: "run " + run + " has acted on it"})
 		if err != nil {
 			return err
 		}

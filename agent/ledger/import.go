@@ -28,7 +28,7 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 	if err != nil {
 		return 0, err
 	}
-	promises, err := readLocalPromises(ctx, dir)
+	windows, err := readLocalWindows(ctx, dir)
 	if err != nil {
 		return 0, fmt.Errorf("reading the SQLite ledger in %s: %w", dir, err)
 	}
@@ -41,9 +41,9 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 		return 0, err
 	}
 	err = l.update(ctx, "importing holds and notes", func(w *writeTx) error {
-		for target, list := range promises {
+		for target, local := range windows {
 			add := func(s *WindowState) {
-				s.Promises = recovery.LatestPromises(append(s.Promises, withoutPassed(list, s.GivenUp.Passes)...))
+				s.Promises = recovery.LatestPromises(append(s.Promises, withoutPassed(local.Promises, s.GivenUp.Passes)...))
 			}
 			if _, err := w.updateWindowState(target, add); err != nil {
 				return err
@@ -77,8 +77,8 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 	return imported, l.shareHead(ctx)
 }
 
-// readLocalPromises returns the promises of the SQLite ledger in dir, by target.
-func readLocalPromises(ctx context.Context, dir string) (_ map[string][]recovery.Promise, err error) {
+// readLocalWindows returns the state of the recovery windows in the SQLite ledger in dir, by target.
+func readLocalWindows(ctx context.Context, dir string) (_ map[string]WindowState, err error) {
 	db, err := sqlite.OpenReadOnly(ctx, dir, Options{}.sqliteOptions())
 	if err != nil {
 		return nil, err
@@ -89,19 +89,7 @@ func readLocalPromises(ctx context.Context, dir string) (_ map[string][]recovery
 	if err := l.migrateInMemory(ctx); err != nil {
 		return nil, err
 	}
-	targets, err := queryAll(ctx, l.state, scanText, "SELECT target FROM window_promise")
-	if err != nil {
-		return nil, err
-	}
-	promises := map[string][]recovery.Promise{}
-	for _, target := range targets {
-		state, err := readWindowState(ctx, l.state, target)
-		if err != nil {
-			return nil, err
-		}
-		promises[target] = state.Promises
-	}
-	return promises, nil
+	return readWindowStates(ctx, l.state)
 }
 
 // checkImported returns an error if the SQLite ledger in dir has entries that protect

@@ -51,9 +51,16 @@ func promisesOfApplies(m *migrator) (map[string][]recovery.Promise, error) {
 		}
 		return nil
 	}, "SELECT body FROM audit_log WHERE seq IN (SELECT finish_seq FROM latest_run) ORDER BY seq")
+	newest := map[string]time.Time{} // by target
+	for task, promise := range byTask {
+		if promise.At.After(newest[task[0]]) {
+			newest[task[0]] = promise.At
+		}
+	}
+	const maxPause = 8 * 24 * time.Hour // a task that has not run for so long beside the others has been removed
 	byTarget := map[string][]recovery.Promise{}
 	for task, promise := range byTask {
-		if promise.Seconds > 0 {
+		if promise.Seconds > 0 && newest[task[0]].Sub(promise.At) < maxPause {
 			byTarget[task[0]] = append(byTarget[task[0]], promise)
 		}
 	}

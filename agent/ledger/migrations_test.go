@@ -106,6 +106,7 @@ func readEveryStateTable(t *testing.T, l *Ledger) {
 	must(t, errorOf(l.RetiredWatches(ctx)))
 	must(t, errorOf(l.otherPrefixes(ctx, "QSG1")))
 	must(t, errorOf(l.LongestPromise(ctx, "QM1")))
+	must(t, errorOf(l.GivenUpSince(ctx)))
 }
 
 func tablesAndColumns(t *testing.T, l *Ledger) []string {
@@ -370,6 +371,11 @@ func TestUnneededSegmentsBecomeBackupPoints(t *testing.T) {
 func TestOldWindowsBecomePromises(t *testing.T) {
 	const day = 24 * time.Hour
 	old, dir := oldLedger(t)
+	removed := testRecord("removed", firstNight.Add(-20*day))
+	removed.Targets[0].Policy = "removed"
+	removed.Targets[0].Observed = removed.Run.Started
+	removed.Targets[0].Recovery.Window = &record.Window{Seconds: int64((60 * day).Seconds())}
+	addRun(t, old, removed)
 	for i, window := range []time.Duration{30 * day, 16 * day, 90 * day} {
 		rec := testRecord(fmt.Sprint(i), firstNight.Add(time.Duration(i)*day))
 		rec.DryRun = i == 2

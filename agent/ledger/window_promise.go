@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"database/sql"
 	"encoding/json"
 	"fmt"
 	"slices"
@@ -29,6 +30,26 @@ func readWindowState(ctx context.Context, q querier, target string) (WindowState
 		return WindowState{}, fmt.Errorf("reading the promised recovery windows of %s: %w", target, err)
 	}
 	return state, nil
+}
+
+// readWindowStates returns the state of all targets, by name.
+func readWindowStates(ctx context.Context, q querier) (map[string]WindowState, error) {
+	states := map[string]WindowState{}
+	err := forEachRow(ctx, q, func(rows *sql.Rows) error {
+		var target string
+		var body []byte
+		if err := rows.Scan(&target, &body); err != nil {
+			return err
+		}
+		var state WindowState
+		err := json.Unmarshal(body, &state)
+		states[target] = state
+		return err
+	}, "SELECT target, body FROM window_promise")
+	if err != nil {
+		return nil, fmt.Errorf("reading the promised recovery windows: %w", err)
+	}
+	return states, nil
 }
 
 // updateWindowState changes the state of a target, and returns the result.
@@ -166,7 +187,7 @@ func (l *Ledger) RenewPromises(ctx context.Context, r Renewal) (WindowState, err
 		}
 		if r.ActsOnGiveUps {
 			promises = withoutPassed(promises, passedBy(notes))
-			if err := w.completeGiveUps(notes, liftBody{By: r.By, Text: "run " + r.Run + " has acted on it"}); err != nil {
+			if err := w.completeGiveUps(notes, r.Run, r.By); err != nil {
 				return err
 			}
 		}

@@ -91,7 +91,7 @@ type TaskEvidence struct {
 	Recoverability Recoverability
 	Stores         []record.Store // on which the result depends
 	ReportedWindow *Window        // by that run; nil if it had none
-	// KeptSince is set if other tasks have applied since. They have kept the log of the backups after that time.
+	// KeptSince is the time after which backups keep their log, despite any give-up and the later applies of other tasks.
 	KeptSince time.Time
 	// UnsavedSince is set if the run found changes that the task is expected to back up, but
 	// did not. It is the time of its last backup.

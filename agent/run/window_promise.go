@@ -50,7 +50,13 @@ func (r *runner) recordPromise(ctx context.Context, j job, p proposal, actions [
 	if err != nil {
 		return nil, err
 	}
-	state, err := r.renewPromises(ctx, j, inventories, promisedWindow(j.statedWindow, j, inventories, round), now, removes)
+	stated := j.statedWindow
+	if j.policy.Bundled && r.ConfiguredWindow != nil { // it may have taken the longer window of a mere trial
+		if configured, isStated := r.ConfiguredWindow(j.target); isStated {
+			stated = min(stated, configured)
+		}
+	}
+	state, err := r.renewPromises(ctx, j, inventories, promisedWindow(stated, j, inventories, round), now, removes)
 	return &state, err
 }
 

@@ -93,14 +93,15 @@ type Fleet struct {
 	leases        map[[2]string]ledger.ExpiredLease // by target and task
 	watches       map[string]record.Watch           // by target
 
-	agentRules map[string][]agentRules // likewise
-	tasks      []expectedTask
-	stores     []monitor.Store
-	stateDisk  disk.Disk            // at the last status
-	clocks     map[string]time.Time // see Config.Clocks
-	surveyed   time.Time            // when tasks, stores and clocks were read
-	targets    []*Target
-	evaluated  time.Time // when targets was derived; zero if it is out of date
+	givenUpSince map[string]time.Time    // likewise; see [ledger.Ledger.GivenUpSince]
+	agentRules   map[string][]agentRules // likewise
+	tasks        []expectedTask
+	stores       []monitor.Store
+	stateDisk    disk.Disk            // at the last status
+	clocks       map[string]time.Time // see Config.Clocks
+	surveyed     time.Time            // when tasks, stores and clocks were read
+	targets      []*Target
+	evaluated    time.Time // when targets was derived; zero if it is out of date
 }
 
 // New returns a Fleet. l is nil if there is no ledger yet.
@@ -209,9 +210,14 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err != nil {
 		return err
 	}
+	givenUpSince, err := f.ledger.GivenUpSince(ctx)
+	if err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.watches = watches
+	f.givenUpSince = givenUpSince
 	f.agentRules = rulesByTarget(agents)
 	s.hasWatches = true
 	f.loaded = true

@@ -110,7 +110,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	lasting := monitor.WithoutOutages(t)
 	r.recoverable = monitor.RecoverabilityOf(lasting)
 	r.window = monitor.TaskWindow(lasting)
-	r.keptSince = keptSince(t, r.evidenceAt)
+	r.keptSince = keptByRun(t, r.evidenceAt)
 	r.observation = monitor.TaskObservation(rec, t)
 	r.observation.At = r.evidenceAt
 	r.host = rec.Run.Host

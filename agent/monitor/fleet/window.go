@@ -9,11 +9,13 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// keptByLaterApplies returns the value of [monitor.TaskEvidence.KeptSince] for a task.
-func keptByLaterApplies(task string, runsByTask map[string]*taskRuns) (since time.Time) {
+// keptSince returns the value of [monitor.TaskEvidence.KeptSince] for a task.
+func (f *Fleet) keptSince(target, task string) time.Time {
+	since := f.givenUpSince[target]
+	runsByTask := f.runsByTask[target]
 	last := runsByTask[task]
 	if last == nil || last.last == nil {
-		return time.Time{}
+		return since
 	}
 	for name, runs := range runsByTask {
 		apply := runs.lastApply
@@ -24,9 +26,9 @@ func keptByLaterApplies(task string, runsByTask map[string]*taskRuns) (since tim
 	return since
 }
 
-// keptSince returns the time after which a backup must have been started, if a task has left its log
+// keptByRun returns the time after which a backup must have been started, if a task has left its log
 // alone. Without a recovery window, that is the time of the run.
-func keptSince(t record.Target, runAt time.Time) time.Time {
+func keptByRun(t record.Target, runAt time.Time) time.Time {
 	text := t.Recovery.KeptSince
 	if text == "" && t.Recovery.Window != nil {
 		text = t.Recovery.Window.UsableSince

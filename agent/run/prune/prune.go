@@ -126,6 +126,11 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 		if err != nil || !hasChanges(decisions) {
 			return decisions, err
 		}
+		if slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step == Delete }) { // no give-up can then be taken back
+			if err := p.Ledger.CompleteGiveUps(ctx, p.Target.Name, p.ID, p.Owner()); err != nil {
+				return decisions, err
+			}
+		}
 		return decisions, p.performAll(ctx, lease, decisions, now)
 	})
 }
