@@ -28,6 +28,7 @@ func TestMemoryWithHostileHosts(t *testing.T) {
 		}
 	}
 	config := t.TempDir()
+	harness.WriteFile(t, filepath.Join(config, "policy.hcl"), harness.ZeroWindow)
 	newHost := func(name string) *fakemq.Host {
 		host, err := fakemq.New(t.TempDir())
 		must(err)
