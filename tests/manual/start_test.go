@@ -128,7 +128,7 @@ func TestCronPage(t *testing.T) {
 	r.run("mqhk sim init QSG1 --platform zos --members QM01 --backup-member QMBK --log-size 256KiB --active-logs 3 --start 2026-01-05T00:00:00 --no-sync --configure")
 	r.run("mqhk sim init QM1 --platform multiplatforms --pages 64 --configure && mkdir -m 700 vault")
 	r.writeStepFile("mqhk.d/structures.hcl", blocks[0])
-	r.writeStepFile("mqhk.d/policy.hcl", strings.Replace(blocks[1], "\n\n", `
+	r.writeStepFile("mqhk.d/policy.hcl", strings.Replace(strings.Replace(blocks[1], `"16d"`, `"0s"`, 1), "\n\n", `
   store = "vault"
   store_task "prune" {}
   task "archive" "extents" { unsaved = "save" }
