@@ -46,6 +46,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, snap snapsho
 	}
 	if len(misplaced) > 0 { // it may show another log, so nothing is decided or recorded from it
 		p.Doubts = append(p.Doubts, misplaced...)
+		p.cutoff = recovery.Cutoff{}
 		return p, nil
 	}
 	if j.task.IsCustom() { // see [operation.TargetLease]
