@@ -57,6 +57,7 @@ func (o otherTargets) UnsharedPolicy(name string, own mq.Target) string {
 
 // bindingRules returns the rules of the tasks that keep the target's log from any deletion.
 func (s *Session) bindingRules(target mq.Target) []run.Constraint {
+	target = s.withWindows([]mq.Target{target})[0] // a run has added its promises, which a task would inherit
 	rules := s.retentionConstraints(target)
 	for _, w := range s.bindingWindows(target) {
 		rules = append(rules, run.ConstraintOf(w.Policy, w.Task))
