@@ -159,7 +159,8 @@ func (l *Ledger) OtherInstances(ctx context.Context, target string) ([]string, e
 		if err != nil {
 			return nil, err
 		}
-		if other.Retired == nil {
+		// While the target was a standby without a known QMID, any active namesake became its peer.
+		if other.Retired == nil && !own.Activity.IsOtherManager(other.Activity) {
 			names = append(names, name)
 		}
 	}
