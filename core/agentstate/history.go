@@ -224,7 +224,8 @@ func DecodeHistory(body []byte) iter.Seq2[Observation, error] {
 }
 
 // WithBackupPoints returns a HISTORY response with the rows of a response to [BackupPointsQuery]. If
-// history has backup points of its own, only the promises are added. If either is invalid, nothing is.
+// history has backup points of its own, only the promises and give-ups are added. If either is invalid,
+// nothing is.
 func WithBackupPoints(history, points []byte) []byte {
 	var added, rows []Observation
 	for row, problem := range DecodeHistory(points) {
@@ -241,13 +242,48 @@ func WithBackupPoints(history, points []byte) []byte {
 		if problem != nil {
 			return history
 		}
-		hasPoints = hasPoints || row.Kind == BackupPointKind || row.Kind == PromisedPointKind || row.Kind == UnneededKind
+		hasPoints = hasPoints || row.isBackupPoint()
 		rows = append(rows, row)
 	}
 	if hasPoints {
+		for _, o := range added {
+			rows = withGiveUp(rows, o)
+		}
 		added = slices.DeleteFunc(added, func(o Observation) bool { return o.Kind != PromiseKind })
 	}
 	return EncodeHistory(slices.Values(append(added, rows...)))
+}
+
+func (o Observation) isBackupPoint() bool {
+	return o.Kind == BackupPointKind || o.Kind == PromisedPointKind || o.Kind == UnneededKind
+}
+
+// withGiveUp returns the rows of a transcript with a row of the ledger, if that is about a give-up. An
+// operator can give backups up after the transcript was recorded.
+func withGiveUp(rows []Observation, o Observation) []Observation {
+	if o.Kind == PromiseKind && o.Lineage == promiseGivenUp {
+		return slices.DeleteFunc(rows, func(row Observation) bool {
+			return row.Kind == PromiseKind && row.Position == o.Position && !row.At.After(o.At)
+		})
+	}
+	if o.Kind != GiveUpPointKind {
+		return rows
+	}
+	// The rows of a group are ordered by member, which is in Segment.
+	isOwnPoint := func(row Observation) bool {
+		return row.isBackupPoint() && row.At.Equal(o.At) && row.Segment == o.Segment
+	}
+	if i := slices.IndexFunc(rows, isOwnPoint); i >= 0 {
+		return slices.Insert(rows, i+1, o)
+	}
+	// It must precede all later points, or it would give up their backups too.
+	i := slices.IndexFunc(rows, func(row Observation) bool {
+		return (row.isBackupPoint() || row.Kind == GiveUpPointKind) && row.At.After(o.At)
+	})
+	if i < 0 {
+		i = len(rows)
+	}
+	return slices.Insert(rows, i, o)
 }
 
 // timeCache remembers the last time, which consecutive rows often share.
