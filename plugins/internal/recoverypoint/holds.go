@@ -13,8 +13,8 @@ import (
 // openEndedWait is how long a note, or a hold without an end, is expected to last.
 const openEndedWait = 7 * day
 
-// holdForecast says how the log grows while a hold or note keeps it on the disk. Its wait is 0 if
-// none does.
+// holdForecast says how the log grows while a hold, a note or the lack of a recovery window keeps it on
+// the disk. Its wait is 0 if none does.
 type holdForecast struct {
 	windowForecast
 	keeper string // describes the hold or note
@@ -54,6 +54,12 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 			forecast.keeper = required.Source
 			forecast.hasEnd = hasEnd
 		}
+	}
+	if p.Request.Retention.LacksWindow {
+		forecast.from = 0
+		forecast.wait = max(forecast.wait, openEndedWait)
+		forecast.keeper = "the lack of a recovery window"
+		forecast.hasEnd = false
 	}
 	return forecast
 }
