@@ -37,7 +37,9 @@ func (p *planner) offloadFindings(log *archives.Log) []finding.Finding {
 	if object != finding.RecoveryWindow {
 		return []finding.Finding{f.About(object).WithRemedy(offload + "end the notes and holds.")}
 	}
-	f = f.About(object).WithRemedy(offload + "make the edit below, and end the notes and holds. That gives up the page set backups of all its members.")
+	f = f.About(object).WithRemedy(offload + "make the edit below, and end the notes and holds. " +
+		"The page set backups of all its members are then not protected. If applies have kept the window, the edit applies only to later backups; " +
+		"see docs/guides/backups.md#shorten-the-window.")
 	return []finding.Finding{f.WithEdit(finding.Set(recovery.SettingWindow, "0s"))}
 }
 

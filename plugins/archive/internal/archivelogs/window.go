@@ -74,7 +74,9 @@ func (p *planner) windowFindings() []finding.Finding {
 		humanize.Duration(p.request.Retention.RecoveryWindow), strings.Join(causes, ", "))
 	f = f.About(finding.RecoveryWindow).WithRemedy("%s", strings.TrimSpace(remedy))
 	if longest >= day {
-		f = f.AddToRemedy(fmt.Sprintf("Or, if you rely on no page set backup that is older than %s, make the edit below. It gives up the older backups.", humanize.Duration(longest)))
+		f = f.AddToRemedy(fmt.Sprintf("Or, if you rely on no page set backup that is older than %s, make the edit below. "+
+			"The older backups are then not protected. If applies have kept the longer window, the shorter one applies only to later backups, "+
+			"and mqhk still reports the log that the earlier ones lose; see docs/guides/backups.md#shorten-the-window.", humanize.Duration(longest)))
 		f = f.WithEdit(finding.Set(recovery.SettingWindow, longest))
 	}
 	return []finding.Finding{f}
