@@ -179,11 +179,21 @@ func (d *draft) String() string {
 
 // BlockSets reports whether the target block of p has a task block with an argument.
 func (p Policy) BlockSets(t Task, argument string) bool {
-	if p.targetBlock == nil {
-		return false
+	return p.BlockHasLine(Change{Task: t.Name, Setting: argument})
+}
+
+// BlockHasLine reports whether the target block of p already has the line that a change writes, with any value.
+func (p Policy) BlockHasLine(change Change) bool {
+	b := p.targetBlock
+	if t, ok := p.task(change.Task); ok && b != nil {
+		b = b.find("task", t.Plugin, t.Name)
 	}
-	task := p.targetBlock.find("task", t.Plugin, t.Name)
-	return task != nil && task.has(argument)
+	name := change.Setting
+	if kind, argument, isNested := strings.Cut(name, "."); isNested && b != nil {
+		b = b.find(kind)
+		name = argument
+	}
+	return b != nil && b.has(name)
 }
 
 // BlockHasComments reports whether the target block of p may have comments, which [Configuration.TargetBlock] omits.

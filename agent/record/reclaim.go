@@ -11,7 +11,7 @@ type Reclaim struct {
 	Retained []RetainedGroup `json:"retained"`          // segments that no step frees
 	// NoImages says why recording media images is not among the steps.
 	NoImages string `json:"no_images,omitempty"`
-	// Releases are the last resort: the notes and holds that may keep log.
+	// Releases are the last resort: the notes and holds without which a step would free more.
 	Releases []Release `json:"releases,omitempty"`
 	// PolicyFile is where the settings of the steps are changed; empty for a bundled policy.
 	PolicyFile string `json:"policy_file,omitempty"`
@@ -23,6 +23,8 @@ type Release struct {
 	Args    []string `json:"args"`     // the arguments of the mqhk command that ends it
 	// NoteArgs are those of the command that adds a note for the log of a hold, so that this log can move to a store.
 	NoteArgs []string `json:"note_args,omitempty"`
+	// NeedsNext is set if the next release keeps the same log, so that this one frees nothing without it.
+	NeedsNext bool `json:"needs_next,omitempty"`
 }
 
 // ReclaimStep is one way to free space. It builds on some of the earlier steps, and its edit and
@@ -36,12 +38,12 @@ type ReclaimStep struct {
 	//   - media-recovery: the log for media recovery moves to a store too
 	//   - keep-newest, margin: the retention setting of that name
 	//   - delete-unsaved: unneeded segments are deleted without a copy
-	//   - recovery-window: recovery_window is shortened
+	//   - recovery-window: backups of the recovery window are given up with "mqhk note give-up"
 	Cost        string `json:"cost"`
 	Explanation string `json:"explanation"`        // what the step does, in sentences
 	GivesUp     string `json:"gives_up,omitempty"` // what is lost by it, in sentences
 	// UsableSince is the time after which a backup must have been started to be rolled forward after
-	// the step. It is empty if no recovery window then protects any backup.
+	// the step. It is empty if no recovery window then protects any existing backup.
 	UsableSince       string `json:"usable_since,omitempty"`
 	First             string `json:"first"`               // oldest segment
 	Last              string `json:"last"`                // newest segment
@@ -63,6 +65,10 @@ type ReclaimStep struct {
 	// NewPolicy is the policy that Edit adds, if the task is in a bundled policy.
 	NewPolicy string   `json:"new_policy,omitempty"`
 	Commands  []string `json:"commands,omitempty"` // to run on the target before the policy is applied
+	// GiveUpArgs are the arguments of the mqhk command that gives up backups. It comes before each apply.
+	GiveUpArgs []string `json:"give_up_args,omitempty"`
+	// GivesUpAll is set if that command has the time "now". It must then be run after Commands.
+	GivesUpAll bool `json:"gives_up_all,omitempty"`
 	// AppliesFirst is set if the policy must also be applied before Commands, to make room for them.
 	AppliesFirst bool      `json:"applies_first,omitempty"`
 	Afterwards   string    `json:"afterwards,omitempty"` // what to keep and what to set back, in sentences

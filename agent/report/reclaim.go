@@ -42,17 +42,7 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 	for i, step := range reclaim.Steps {
 		o.addOption(d, plan, optionName(i, step), step)
 	}
-	for i, release := range reclaim.Releases {
-		d.addSubheading(fmt.Sprintf("Option %d. %s", len(reclaim.Steps)+i+1, release.Args[0]))
-		if len(release.NoteArgs) > 0 {
-			d.addParagraph(plain("A hold keeps its log on the disk, but the log of a note can move to a store. If you still need the held log, " +
-				"first add this note, and end it when you would have lifted the hold."))
-			d.addCode(o.invocation.line(release.NoteArgs...))
-			release.GivesUp += ", unless you have added that note"
-		}
-		d.addParagraph(plain("Give up " + release.GivesUp + ", and then look at the options again."))
-		d.addCode(o.invocation.line(release.Args...))
-	}
+	o.addReleases(d, reclaim.Releases, len(reclaim.Steps)+1)
 	d.addBreak()
 	retained := table{Header: []string{"retained", "count", "size", "reason"}, Numeric: numeric(1, 2)}
 	for _, r := range reclaim.Retained {
@@ -60,6 +50,30 @@ func (o overview) addReclaim(d *document, plan record.Target) {
 			joinTexts(": ", r.Reason, r.Explanation)))
 	}
 	d.addTable(retained)
+}
+
+// addReleases adds the options that end notes and holds. number is that of the first.
+func (o overview) addReleases(d *document, releases []record.Release, number int) {
+	for i, release := range releases {
+		if i == 0 || !releases[i-1].NeedsNext {
+			d.addSubheading(fmt.Sprintf("Option %d. %s", number, release.Args[0]))
+			number++
+			if release.NeedsNext {
+				d.addParagraph(plain("Several notes or holds keep the same log. This option frees nothing unless you end them all."))
+			}
+		}
+		if len(release.NoteArgs) > 0 {
+			d.addParagraph(plain("A hold keeps its log on the disk, but the log of a note can move to a store. If you still need the held log, " +
+				"first add this note, and end it when you would have lifted the hold."))
+			d.addCode(o.invocation.line(release.NoteArgs...))
+			release.GivesUp += ", unless you have added that note"
+		}
+		if !release.NeedsNext {
+			release.GivesUp += ", and then look at the options again"
+		}
+		d.addParagraph(plain("Give up " + release.GivesUp + "."))
+		d.addCode(o.invocation.line(release.Args...))
+	}
 }
 
 func optionName(index int, step record.ReclaimStep) string {
@@ -123,32 +137,44 @@ func (o overview) optionCommands(plan record.Target, step record.ReclaimStep) []
 	target := []string{plan.Name}
 	isTranscript := slices.Contains(o.Run.Transcripts, plan.Name)
 
-	var lines []string
-	var apply, again string
+	var first []string
+	var apply string
 	if isTranscript && hasScript(plan) {
-		if step.Cost == recovery.CostWindow.String() { // otherwise a later run reports their log as lost
-			lines = append(lines, inv.line(inv.selection("run", target)...)+"  # records that the older backups are given up")
-		}
 		apply = inv.line(append(inv.selection("plan", target), "--format", "script")...)
-		again = apply + "  # with a new transcript"
 	} else {
 		inv.Transcript = "" // a transcript cannot be applied
 		if plan.NeedsFirstRun {
-			lines = append(lines, inv.line(inv.selection("run", target)...)+"  # the first run never deletes")
+			first = append(first, inv.line(inv.selection("run", target)...)+"  # the first run never deletes")
 		}
 		apply = inv.line(append(inv.selection("run", target), "--apply")...)
 		if isTranscript {
 			apply += "  # needs a connection"
 		}
-		again = apply
+	}
+	var giveUp []string
+	if len(step.GiveUpArgs) > 0 {
+		giveUp = append(giveUp, inv.line(step.GiveUpArgs...))
+	}
+	// A give-up precedes any run, which could replace the backup point that it names.
+	lines := slices.Concat(giveUp, first, []string{apply})
+	if len(step.Commands) == 0 {
+		return lines
+	}
+
+	afterImages := []string{apply}
+	if step.GivesUpAll {
+		afterImages = slices.Concat(giveUp, afterImages)
+	}
+	if isTranscript && (hasScript(plan) || step.GivesUpAll) {
+		afterImages[0] += "  # with a new transcript"
 	}
 	switch {
-	case len(step.Commands) == 0:
-		return append(lines, apply)
 	case step.AppliesFirst:
-		lines = append(lines, apply)
+		return slices.Concat(lines, step.Commands, afterImages)
+	case step.GivesUpAll:
+		return slices.Concat(first, step.Commands, afterImages)
 	}
-	return slices.Concat(lines, step.Commands, []string{again})
+	return slices.Concat(giveUp, first, step.Commands, afterImages)
 }
 
 // line returns an mqhk command with the same configuration and state directory.
@@ -165,7 +191,7 @@ func applyFreesNothing(rec record.Record) bool {
 			continue
 		}
 		hasAnswer = true
-		if steps := t.Reclaim.Steps; len(steps) > 0 && steps[0].Edit == "" && len(steps[0].Prerequisites)+len(steps[0].Commands) == 0 && steps[0].Cost != recovery.CostStore.String() {
+		if steps := t.Reclaim.Steps; len(steps) > 0 && steps[0].Edit == "" && len(steps[0].Prerequisites)+len(steps[0].Commands)+len(steps[0].GiveUpArgs) == 0 && steps[0].Cost != recovery.CostStore.String() {
 			return false
 		}
 	}

@@ -81,7 +81,8 @@ func (r *runner) addModeInstructions(ctx context.Context, results []*result) {
 		if !r.canGoLive(j) || !res.record.HasWork() {
 			continue
 		}
-		request := editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: []finding.Edit{j.modeEdit()}}
+		lacksWindow := slices.ContainsFunc(results, func(other *result) bool { return finding.Has(other.record.Findings, finding.WindowMissing) })
+		request := editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: []finding.Edit{j.modeEdit()}, LacksWindow: lacksWindow}
 		plan, err := r.Editor.Plan(request)
 		res.record.ModeInstructions = plan.Instructions
 		if err != nil {

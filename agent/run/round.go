@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/editor"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
@@ -13,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -103,11 +105,18 @@ func (r *runner) optInFindings(j job, checked guard.Result) []finding.Finding {
 
 // adviceRequest returns the question of "mqhk plan --need" about a plan and its findings.
 func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked guard.Result, findings []finding.Finding) advice.Request {
+	var advised time.Duration
+	if finding.Has(findings, finding.WindowMissing) {
+		advised = recovery.AdvisedWindow
+	}
 	request := advice.Request{
 		Env:          r.Env,
 		Bytes:        r.BytesToFree,
 		Task:         j.guarded(),
-		Rule:         j.ruleOfAllTasks(),
+		Rule:         j.ruleOfAllTasks(advised),
+		StatedWindow: max(j.statedWindow, advised),
+		LacksWindow:  advised > 0,
+		GiveUpArgs:   func(before string) []string { return r.giveUpArgs(ctx, j, before) },
 		ModeEdit:     j.modeEdit().Temporary("If mqhk should not go on cleaning this target every night"),
 		IsInModePlan: !j.mayApply(),
 		Plan:         checked.Plan,

@@ -117,14 +117,17 @@ func (j job) ruleWithWindows() recovery.RetentionRule {
 }
 
 // ruleOfAllTasks combines the job's retention rule with the rules of the other tasks that it must obey.
-// For each setting, the result has the value that keeps the most log.
-func (j job) ruleOfAllTasks() recovery.RetentionRule {
+// For each setting, the result has the value that keeps the most log. advised is the recovery window that
+// all tasks are to get because the target has none, or 0.
+func (j job) ruleOfAllTasks(advised time.Duration) recovery.RetentionRule {
+	j.task.RecoveryWindow = max(j.task.RecoveryWindow, advised)
 	task := j.task
 	task.RecoveryWindow = max(task.RecoveryWindow, j.keptWindow()) // a task needs a window to have a store for it
 	rule := j.ruleWithWindows()
 	rule.HasStore = task.RetentionRule().HasStore
 	for _, c := range j.constraints[1:] {
 		if !c.IsWindowOnly {
+			c.Rule.RecoveryWindow = max(c.Rule.RecoveryWindow, advised)
 			rule = rule.TightenedTo(c.Rule)
 		}
 	}

@@ -29,8 +29,7 @@ func (s *Session) RetentionSettings(target mq.Target) []string {
 			c := run.ConstraintOf(policy, task)
 			add(true, "mode", policies.Apply)
 			for _, setting := range recovery.Settings() {
-				// A limit only postpones a delete, and of the windows only the longest counts.
-				add(!setting.IsLimit() && setting.Name != recovery.SettingWindow, setting.Name, setting.Value(c.Rule))
+				add(!setting.IsLimit(), setting.Name, setting.Value(c.Rule)) // a limit only postpones a delete
 			}
 			add(c.Rule.TrustErrorLog, "trust_error_log", true)
 			add(c.Rule.DeletesUnlisted, "allow", policies.AllowDeleteUnlistedArchiveLogs)

@@ -19,7 +19,7 @@ type Edit struct {
 	// may be empty, and the agent then names a store of the configuration. For "allow", it lists the
 	// actions to add.
 	Value string `json:"value"`
-	// Until begins the sentence that says when to set the earlier value back, as in "After that
+	// Until begins the sentence that says when to undo the edit, as in "After that
 	// apply". It is empty if the change can stay.
 	Until string `json:"until,omitempty"`
 	// AllTasks is set if a new mode is meant for all tasks of the policy on the target.

@@ -110,5 +110,5 @@ func remedyAfterRevert(n agentstate.Note) string {
 // from position 1, which precedes every segment.
 func (o *Observer) HoldForNote(n agentstate.Note, reason string) recovery.RequiredRange {
 	o.Report(finding.New(finding.NotePositionUnknown, "%s %s: the whole log is kept", n, reason).About("note " + n.ID))
-	return recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()}
+	return recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String(), NoteID: n.ID}
 }

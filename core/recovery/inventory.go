@@ -160,6 +160,7 @@ type RequiredRange struct {
 	Origin       string    `json:"origin,omitzero"`         // what reported it, for programs: "AMQ7462", "AMQJRNINF", OriginStatus; may be empty
 	FromErrorLog bool      `json:"from_error_log,omitzero"` // known only from the error log; requires RetentionRule.TrustErrorLog
 	HoldID       string    `json:"-"`                       // set if the range is that of an operator's hold
+	NoteID       string    `json:"-"`                       // set if it is that of a note, outside z/OS
 	// LostUnlisted names, for a hold on z/OS, the lost logs that are older than all segments.
 	LostUnlisted string `json:"-"`
 }

@@ -21,7 +21,7 @@ const (
 	CostKeepNewest                // KeepNewest is lifted
 	CostMargin                    // Margin is lifted
 	CostDeleteUnsaved             // unneeded segments are deleted without a copy
-	CostWindow                    // RecoveryWindow is shortened
+	CostWindow                    // backups of the recovery window are given up; see [GiveUp]
 )
 
 var costNames = [...]string{"nothing", "images", "limits", "store", "media-recovery", "keep-newest", "margin", "delete-unsaved", "recovery-window"}
@@ -52,6 +52,14 @@ type Step struct {
 	HasImages  bool        // media images must be recorded
 	// UsesStore is set if the step counts on a store that the rule may not have, or cannot use now.
 	UsesStore bool
+	// Inventories have the log as the step's images and give-up leave it, before any segment is removed.
+	Inventories []Inventory
+
+	// GiveUpBefore is the time for the give-up of a step with CostWindow. It is zero for "now". Such a give-up
+	// keeps the log from the present recovery points, so it must follow the images of its step.
+	GiveUpBefore time.Time
+	// FreesBeforeImages is set if the step frees some log even without its images, which makes room for them.
+	FreesBeforeImages bool
 }
 
 // Retained is a group of segments that no step frees, all for the same reason.
@@ -73,6 +81,8 @@ type ReclaimPlan struct {
 
 // ReclaimOptions says which steps are open to [PlanReclaim].
 type ReclaimOptions struct {
+	// StatedWindow is the recovery window of the policies. That of the rule is longer while a promise binds.
+	StatedWindow time.Duration
 	// CannotArchive is set if there is no usable store, or no room for a save file.
 	CannotArchive bool
 	// AfterImages has the inventories as media images would leave them. It may be nil without images.
@@ -97,7 +107,7 @@ type ReclaimOptions struct {
 // The first steps give up no log that the rule keeps: what the rule already allows, media images, no
 // limits per run, moving the log of the window to a store, and moving the log for media recovery there.
 // The other steps are for a site that cannot use a store: no spare segments, deleting unneeded segments
-// without a copy, and one shorter window. No step gives up the log that the rule keeps on the system for
+// without a copy, and one give-up of backups. No step gives up the log that the rule keeps on the system for
 // a restart: the queue manager could not start on a full disk.
 //
 // A critical finding under the original rule blocks all steps, even if the disk is
@@ -109,9 +119,9 @@ func PlanReclaim(inventories []Inventory, rule RetentionRule, goal int64, option
 	if _, blockedReason := decideAll(inventories, rule); blockedReason != "" {
 		return ReclaimPlan{Blocked: blockedReason}
 	}
-	planner := reclaimPlanner{options: options, original: rule, inventories: inventories, goal: goal}
+	planner := reclaimPlanner{options: options, original: rule, goal: goal}
 
-	common := planner.extend(reclaimPath{rule: rule}, CostNothing)
+	common := planner.extend(reclaimPath{rule: rule, beforeImages: inventories, afterImages: options.AfterImages}, CostNothing)
 	if !options.ImagesNeedLimitsLifted {
 		common = planner.withImages(common, CostImages)
 	}
@@ -124,12 +134,12 @@ func PlanReclaim(inventories []Inventory, rule RetentionRule, goal int64, option
 	if len(withoutStore.steps) == len(common.steps) { // the spares may be log that only a store frees
 		withStore = planner.dropSpares(withStore)
 	}
-	withoutStore = planner.shortenWindow(planner.deleteUnsaved(withoutStore))
+	withoutStore = planner.giveUp(planner.deleteUnsaved(withoutStore))
 
 	steps := slices.Concat(withStore.steps, withoutStore.steps[len(common.steps):])
 	return ReclaimPlan{
 		Steps:    steps,
-		Retained: planner.retained(withStore, withoutStore),
+		Retained: retained(withStore, withoutStore),
 		Met:      max(withStore.total(), withoutStore.total()) >= goal,
 	}
 }
@@ -146,19 +156,11 @@ func (r RetentionRule) withStore() RetentionRule {
 	return r
 }
 
-// withWindow returns r with a window that is no longer than the given one.
-func (r RetentionRule) withWindow(window time.Duration) RetentionRule {
-	r.RecoveryWindow = min(r.RecoveryWindow, window)
-	r.HasStore = r.HasStore && window > 0
-	return r
-}
-
 // reclaimPlanner holds the input of [PlanReclaim].
 type reclaimPlanner struct {
-	options     ReclaimOptions
-	original    RetentionRule
-	inventories []Inventory
-	goal        int64
+	options  ReclaimOptions
+	original RetentionRule
+	goal     int64
 }
 
 // reclaimPath is a series of steps, each of which builds on the one before. The methods of
@@ -167,10 +169,20 @@ type reclaimPath struct {
 	rule      RetentionRule // with all relaxations so far, even those that have freed nothing
 	hasImages bool
 	usesStore bool
+	// These have the path's give-up, if it has one.
+	beforeImages, afterImages []Inventory
+	giveUpBefore              time.Time
 
 	steps    []Step
 	freed    map[segmentPlace]bool
 	deciders []*decider // for each inventory, the verdicts under the latest rule that did not block deletion
+}
+
+func (p reclaimPath) inventories() []Inventory {
+	if p.hasImages {
+		return p.afterImages
+	}
+	return p.beforeImages
 }
 
 func (p reclaimPath) total() int64 {
@@ -187,7 +199,7 @@ func (p reclaimPlanner) moveToStore(path reclaimPath) reclaimPath {
 	path.usesStore = true
 	path.rule = path.rule.withStore()
 	path = p.extend(path, CostStore)
-	if path.rule.Strategy >= FastStartup || weakestStrategy(p.inventories, path.rule) < FastStartup {
+	if path.rule.Strategy >= FastStartup || weakestStrategy(path.beforeImages, path.rule) < FastStartup {
 		return path
 	}
 	path.rule.Strategy = FastStartup
@@ -216,27 +228,66 @@ func (p reclaimPlanner) deleteUnsaved(path reclaimPath) reclaimPath {
 	return p.withImages(p.extend(path, CostDeleteUnsaved), CostDeleteUnsaved)
 }
 
-// shortenWindow adds the longest window that reaches the goal. If none does, it adds the longest of
-// those that free the most.
-func (p reclaimPlanner) shortenWindow(path reclaimPath) reclaimPath {
+// giveUp adds the earliest give-up that reaches the goal. If none does, it adds the earliest of those
+// that free the most.
+func (p reclaimPlanner) giveUp(path reclaimPath) reclaimPath {
+	if path.rule.RecoveryWindow == 0 {
+		return path
+	}
 	best := path
-	for _, window := range shorterWindows(p.inventories, path.rule.RecoveryWindow) {
-		if best.total() >= p.goal {
-			break
-		}
-		shorter := path
-		shorter.rule = path.rule.withWindow(window)
-		candidate := p.extend(shorter, CostWindow)
-		if window == 0 && candidate.total() < p.goal { // any other window keeps the log that images release
-			if withImages := p.withImages(shorter, CostWindow); withImages.total() > candidate.total() {
-				candidate = withImages
-			}
-		}
-		if candidate.total() > best.total() {
+	consider := func(candidate reclaimPath) {
+		if best.total() < p.goal && candidate.total() > best.total() {
 			best = candidate
 		}
 	}
+	for _, before := range giveUpTimes(path.beforeImages) {
+		if best.total() >= p.goal {
+			return best
+		}
+		consider(p.withGiveUp(path, before))
+	}
+	now := p.withGiveUp(path, time.Time{})
+	consider(now)
+
+	// The window keeps the log that images release, unless the give-up follows them.
+	if !path.hasImages && p.options.OffersImages {
+		path.hasImages = true
+		withImages := p.withGiveUp(path, time.Time{})
+		if len(withImages.steps) > len(path.steps) {
+			withImages.steps[len(path.steps)].FreesBeforeImages = len(now.freed) > 0
+			consider(withImages)
+		}
+	}
 	return best
+}
+
+// giveUpTimes returns the times of the recorded backup points, oldest first, as a command names them.
+func giveUpTimes(inventories []Inventory) []time.Time {
+	var times []time.Time
+	for _, inv := range inventories {
+		for _, point := range inv.Backups.Past {
+			if !point.At.After(inv.Backups.Now) { // otherwise a clock was wrong
+				times = append(times, point.At.Add(time.Second-1).Truncate(time.Second))
+			}
+		}
+	}
+	slices.SortFunc(times, time.Time.Compare)
+	return slices.CompactFunc(times, time.Time.Equal)
+}
+
+// withGiveUp adds the step that gives up the backups from before a time, if that frees anything. The zero
+// time stands for now.
+func (p reclaimPlanner) withGiveUp(path reclaimPath, before time.Time) reclaimPath {
+	giveUp, err := NewGiveUp(path.inventories(), before, p.options.StatedWindow)
+	if err != nil { // the command would fail too
+		return path
+	}
+	path.giveUpBefore = before
+	path.beforeImages = giveUp.ApplyTo(path.beforeImages)
+	path.afterImages = giveUp.ApplyTo(path.afterImages)
+	path.rule.RecoveryWindow = CutoffOf(path.inventories(), p.options.StatedWindow).Window // it may have ended a promise
+	path.rule.HasStore = path.rule.HasStore && path.rule.RecoveryWindow > 0
+	return p.extend(path, CostWindow)
 }
 
 // withImages adds a step with media images, if the path has none yet and they free more than they write.
@@ -255,10 +306,7 @@ func (p reclaimPlanner) withImages(path reclaimPath, cost Cost) reclaimPath {
 
 // extend adds a step for the segments that the rule of a path frees beyond its earlier steps, if any.
 func (p reclaimPlanner) extend(path reclaimPath, cost Cost) reclaimPath {
-	inventories := p.inventories
-	if path.hasImages {
-		inventories = p.options.AfterImages
-	}
+	inventories := path.inventories()
 	deciders, blockedReason := decideAll(inventories, path.rule)
 	if blockedReason != "" {
 		return path
@@ -266,7 +314,7 @@ func (p reclaimPlanner) extend(path reclaimPath, cost Cost) reclaimPath {
 	path.deciders = deciders
 	removals := p.removals(path, deciders)
 	added := slices.DeleteFunc(slices.Clone(removals), func(r removal) bool { return path.freed[r.place] })
-	step := Step{Cost: cost, HasImages: path.hasImages, UsesStore: path.usesStore}
+	step := Step{Cost: cost, HasImages: path.hasImages, UsesStore: path.usesStore, Inventories: inventories, GiveUpBefore: path.giveUpBefore}
 	step.Total = sizeOf(removals) - p.imageBytes(path, sizeOf(removals))
 	step.Bytes = step.Total - path.total()
 	if len(added) == 0 || step.Bytes < 0 {
@@ -323,7 +371,7 @@ func (p reclaimPlanner) removals(path reclaimPath, deciders []*decider) []remova
 		if path.hasImages && d.Remover != ByHousekeeper {
 			releasedByImages = p.options.ImageSegments
 		}
-		for i := range p.inventories[manager].Segments {
+		for i := range d.Segments {
 			isFreed, needsCopy := d.frees(i)
 			if releasedByImages > 0 && d.isOnSystem(i) {
 				releasedByImages--
@@ -349,7 +397,7 @@ func (p reclaimPlanner) imageBytes(path reclaimPath, freed int64) int64 {
 	if p.options.DueImageBytes == 0 || freed < p.options.DueImagesFrom {
 		return 0
 	}
-	deciders, _ := decideAll(p.options.AfterImages, path.rule)
+	deciders, _ := decideAll(path.afterImages, path.rule)
 	freedByImages := max(sizeOf(p.removals(path, deciders))-freed, 0)
 	return max(p.options.DueImageBytes-freedByImages, 0)
 }
@@ -365,26 +413,6 @@ func (d *decider) frees(i int) (isFreed, needsCopy bool) {
 		return i < min(d.recoveryStart(Restart), d.recoveryStart(Media)), true
 	}
 	return verdict.Kind.Deletes(), verdict.Kind == ArchiveDelete || waitsForStore
-}
-
-// shorterWindows returns the shorter windows that release more log, longest first. Each is the longest
-// that releases its log, in whole days or, for the last day, in hours. The last is 0.
-func shorterWindows(inventories []Inventory, window time.Duration) []time.Duration {
-	const day = 24 * time.Hour
-	var all []time.Duration
-	for longer := window; longer > 0; {
-		unit := day
-		if longer < 2*day {
-			unit = time.Hour
-		}
-		shorter := (longer - 1).Truncate(unit)
-		releasesMore := func(inv Inventory) bool { return inv.Backups.keptFrom(shorter) > inv.Backups.keptFrom(longer) }
-		if shorter == 0 || slices.ContainsFunc(inventories, releasesMore) {
-			all = append(all, shorter)
-		}
-		longer = shorter
-	}
-	return all
 }
 
 // weakestStrategy returns the weakest strategy that all inventories support. If a queue
@@ -443,7 +471,7 @@ func undoNeedlessRelaxations(inventories []Inventory, relaxed, original Retentio
 // mayRestore reports whether [undoNeedlessRelaxations] tries the original value of a setting.
 func mayRestore(s Setting, relaxed RetentionRule, remover Remover) bool {
 	switch s.Name {
-	case SettingWindow, SettingStrategy: // no step changes them without need
+	case SettingStrategy: // no step changes it without need
 		return false
 	case SettingUnsaved: // the log of the window must go on moving to the store when the strategy has been set back
 		return relaxed.Unsaved != SaveUnsaved || relaxed.RecoveryWindow == 0 || remover != ByHousekeeper
@@ -467,16 +495,16 @@ func sameDeletions(a, b []*decider) bool {
 
 // retained groups the segments that neither path frees by their reason in the first. Each operator's hold
 // gets its own group, because it can be released separately.
-func (p reclaimPlanner) retained(first, second reclaimPath) []Retained {
+func retained(first, second reclaimPath) []Retained {
 	type key struct {
 		manager, hold string
 		reason        Reason
 		needed        bool
 	}
-	var retained []Retained
+	var all []Retained
 	groups := make(map[key]int)
 	for manager, d := range first.deciders {
-		for i, s := range p.inventories[manager].Segments {
+		for i, s := range d.Segments {
 			place := segmentPlace{manager, i}
 			if first.freed[place] || second.freed[place] || s.State == Absent {
 				continue
@@ -489,15 +517,15 @@ func (p reclaimPlanner) retained(first, second reclaimPath) []Retained {
 			}
 			index, ok := groups[k]
 			if !ok {
-				index = len(retained)
+				index = len(all)
 				groups[k] = index
-				retained = append(retained, Retained{Verdict: v, Needed: k.needed, First: s.ID})
+				all = append(all, Retained{Verdict: v, Needed: k.needed, First: s.ID})
 			}
-			group := &retained[index]
+			group := &all[index]
 			group.Last = s.ID
 			group.Segments++
 			group.Bytes += s.Bytes
 		}
 	}
-	return retained
+	return all
 }

@@ -80,9 +80,10 @@ func TestPlanReclaim(t *testing.T) {
 			steps: "nothing:01/0 media-recovery:23/2 !", retained: "needed-restart:4-4* current:5-5*"},
 		{name: "restart range is kept if the platform requires it", chain: "sssssc", restart: 4, media: 2, rule: conservative, goal: 500,
 			change: forbidAggressive, steps: "nothing:01/0 media-recovery:23/2", retained: "needed-restart:4-4* current:5-5*"},
-		{name: "the window is shortened last", chain: "sssssssssc", restart: 8, media: 8, goal: 800, change: func(inv *Inventory) {
+		{name: "backups are given up last", chain: "sssssssssc", restart: 8, media: 8, goal: 800, change: func(inv *Inventory) {
 			forbidAggressive(inv)
 			addBackupPoint(inv, 2*time.Hour, 3)
+			addBackupPoint(inv, time.Minute, 8)
 		}, rule: RetentionRule{Strategy: Conservative, Margin: 1, KeepNewest: 4, RecoveryWindow: time.Hour, MaxDeletes: 1},
 			steps: "nothing:0/0 limits:12/0 store:345/3 keep-newest:6/1 margin:7/1 recovery-window:34567/0 !", retained: "needed-restart:8-8* current:9-9*"},
 		{name: "percent limit is relaxed", chain: "sssssc", restart: 4, media: 4, rule: RetentionRule{Strategy: Conservative, MaxPercent: 10}, goal: 300,
@@ -120,7 +121,7 @@ func TestPlanReclaim(t *testing.T) {
 			if test.change != nil {
 				test.change(&inv)
 			}
-			plan := PlanReclaim([]Inventory{inv}, test.rule, test.goal, ReclaimOptions{})
+			plan := PlanReclaim([]Inventory{inv}, test.rule, test.goal, ReclaimOptions{StatedWindow: test.rule.RecoveryWindow})
 			if plan.Blocked != "" {
 				t.Fatal(plan.Blocked)
 			}
@@ -196,6 +197,49 @@ func TestPlanReclaimOptions(t *testing.T) {
 			if step.SegmentsToReachGoal != 0 {
 				t.Errorf("%s: step %s reaches the goal again", name, step.Cost)
 			}
+		}
+	}
+}
+
+// Runs have recorded the points of three days, in segments 1, 3 and 5. The recovery points are now in
+// segment 6, and images of 30 bytes would move them to segment 9.
+func TestPlanReclaimGivesUpTheFewestBackups(t *testing.T) {
+	const day = 24 * time.Hour
+	now := time.Date(2026, 5, 28, 2, 0, 0, 0, time.UTC)
+	for _, test := range []struct {
+		name       string
+		goal       int64
+		stated     time.Duration // a promise keeps 16 days
+		wantAge    time.Duration // of the give-up's time; 0 for now
+		wantTotal  int64
+		wantWindow time.Duration
+	}{
+		{"oldest point", 100, 16 * day, 3 * day, 100, 16 * day},
+		{"later point", 101, 16 * day, 2 * day, 300, 16 * day},
+		{"now", 501, 16 * day, 0, 600, 16 * day},
+		{"now, after images", 601, 16 * day, 0, 870, 16 * day},
+		{"the promise goes on for later backups", 101, day, 2 * day, 300, 16 * day},
+		{"now ends the promise", 501, day, 0, 600, day},
+	} {
+		withPointsIn := func(i int) []Inventory {
+			inv := Inventory{Ordered: true, Observed: now, WeakestStrategy: Conservative, Segments: chain("sssssssssc"), Required: []RequiredRange{rangeAt(Published, i)}}
+			addBackupPoint(&inv, 3*day, 1)
+			addBackupPoint(&inv, 2*day, 3)
+			addBackupPoint(&inv, day, 5)
+			inv.Backups.Present = BackupPoint{From: inv.Segments[i].From, KeepFrom: inv.Segments[i].From}
+			inv.Backups.HasPresent = true
+			inv.Backups.Promises = []Promise{{Seconds: int64(16 * day / time.Second), At: now.Add(-day)}}
+			return []Inventory{inv}
+		}
+		options := ReclaimOptions{StatedWindow: test.stated, AfterImages: withPointsIn(9), OffersImages: true, ImageBytes: 30}
+		steps := PlanReclaim(withPointsIn(6), RetentionRule{Strategy: Conservative, RecoveryWindow: 16 * day}, test.goal, options).Steps
+		got := steps[len(steps)-1]
+		var age time.Duration
+		if !got.GiveUpBefore.IsZero() {
+			age = now.Sub(got.GiveUpBefore)
+		}
+		if got.Cost != CostWindow || age != test.wantAge || got.Total != test.wantTotal || got.Rule.RecoveryWindow != test.wantWindow {
+			t.Errorf("%s: step %s gives up the backups from before %s ago, frees %d bytes and leaves a window of %s", test.name, got.Cost, age, got.Total, got.Rule.RecoveryWindow)
 		}
 	}
 }
@@ -277,8 +321,8 @@ func TestPlanReclaimProperties(t *testing.T) {
 			inv.Segments[i].Bytes = int64(upTo(t, 5, "bytes"))
 		}
 		rule, goal := drawRule(t), int64(upTo(t, 40, "goal"))
-		plan := PlanReclaim([]Inventory{inv}, rule, goal, ReclaimOptions{})
-		if !reflect.DeepEqual(plan, PlanReclaim([]Inventory{inv}, rule, goal, ReclaimOptions{})) {
+		plan := PlanReclaim([]Inventory{inv}, rule, goal, ReclaimOptions{StatedWindow: rule.RecoveryWindow})
+		if !reflect.DeepEqual(plan, PlanReclaim([]Inventory{inv}, rule, goal, ReclaimOptions{StatedWindow: rule.RecoveryWindow})) {
 			t.Fatal("the result is not deterministic")
 		}
 		checkReclaimPlan(t, inv, rule, goal, plan)
@@ -307,13 +351,13 @@ func checkReclaimPlan(t *rapid.T, inv Inventory, rule RetentionRule, goal int64,
 		if n > 0 && step.Cost <= plan.Steps[n-1].Cost {
 			t.Fatalf("step %s follows step %s, want increasing cost", step.Cost, plan.Steps[n-1].Cost)
 		}
-		if step.Cost != CostWindow && step.Rule.RecoveryWindow != rule.RecoveryWindow {
+		if step.Rule.RecoveryWindow != rule.RecoveryWindow {
 			t.Fatalf("step %s changes the window from %s to %s", step.Cost, rule.RecoveryWindow, step.Rule.RecoveryWindow)
 		}
 		if step.Cost < CostDeleteUnsaved && step.Rule.Unsaved == DeleteUnsaved && rule.Unsaved != DeleteUnsaved {
 			t.Fatalf("step %s deletes segments without a copy", step.Cost)
 		}
-		all, base := checkStep(t, inv, goal, step)
+		all, base := checkStep(t, step.Inventories[0], goal, step)
 		if !slices.ContainsFunc(earlier, func(other map[SegmentID]bool) bool { return maps.Equal(other, base) }) {
 			t.Fatalf("step %s also frees %v, which is not what an earlier step frees", step.Cost, base)
 		}

@@ -24,11 +24,15 @@ const (
 	NoMaxPercent = 100
 )
 
-// settings is the only list of the retention settings. Advice lists its edits in this order.
+// AdvisedWindow is the recovery window that advice gives a target without one. It suits a weekly backup,
+// even if one of them fails.
+const AdvisedWindow = 16 * 24 * time.Hour
+
+// settings is the only list of the retention settings that advice may relax, in the order of its edits.
+// The recovery window is not among them, because a shorter one frees no log that has been promised.
 var settings = []Setting{
 	newLimit(SettingMaxDeletes, func(r *RetentionRule) *int { return &r.MaxDeletes }, NoMaxDeletes),
 	newLimit(SettingMaxPercent, func(r *RetentionRule) *int { return &r.MaxPercent }, NoMaxPercent),
-	newSetting(SettingWindow, func(r *RetentionRule) *time.Duration { return &r.RecoveryWindow }, isHigher),
 	newSetting(SettingUnsaved, func(r *RetentionRule) *Unsaved { return &r.Unsaved }, isLower),
 	newSetting(SettingKeepNewest, func(r *RetentionRule) *int { return &r.KeepNewest }, isHigher),
 	newSetting(SettingMargin, func(r *RetentionRule) *int { return &r.Margin }, isHigher),
@@ -42,7 +46,7 @@ type Setting struct {
 	// for that. NoLimit is 0 if the setting is not such a limit.
 	NoLimit int
 
-	// Value returns the setting's value in r: an int, a [time.Duration], an [Unsaved] or a [Strategy].
+	// Value returns the setting's value in r: an int, an [Unsaved] or a [Strategy].
 	Value func(r RetentionRule) any
 	// With returns r with another value, which must have the type that Value returns.
 	With func(r RetentionRule, value any) RetentionRule
@@ -96,6 +100,7 @@ func (r RetentionRule) TightenedTo(other RetentionRule) RetentionRule {
 	if r.keepsWindowOnSystem() || other.keepsWindowOnSystem() {
 		r.HasStore = false
 	}
+	r.RecoveryWindow = max(r.RecoveryWindow, other.RecoveryWindow)
 	for _, s := range settings {
 		if s.KeepsMore(other, r) {
 			r = s.With(r, s.Value(other))

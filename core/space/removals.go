@@ -74,5 +74,7 @@ func AfterImages(inv recovery.Inventory, oldestUnit string) recovery.Inventory {
 			required.Name = ""
 		}
 	}
+	from := max(inv.Backups.Present.From, min(media, restart))
+	inv.Backups.Present = recovery.BackupPoint{From: from, KeepFrom: from}
 	return inv
 }

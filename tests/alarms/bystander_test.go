@@ -110,7 +110,7 @@ var editIncidents = []editIncident{
 			sim advance 5m; sim mqsc QMBK "BACKUP CFSTRUCT(APP1)"`,
 		want: "warning backup-blocked", repair: `sim advance --agent 65m; sim fault QM01 drain SHARED`},
 
-	{name: "full disk, window", platform: mq.Multiplatforms, isInCI: true, option: "recovery-window",
+	{name: "full disk, window", platform: mq.Multiplatforms, isInCI: true, option: "recovery-window", hasOnlyCommands: true,
 		inject: fillDisk, want: "critical disk-filling"},
 	{name: "full disk, keep_newest", platform: mq.Multiplatforms, option: "keep-newest", policy: everyRetention,
 		inject: fillDisk, want: "critical disk-filling"},
@@ -122,7 +122,7 @@ var editIncidents = []editIncident{
 	{name: "full disk, limits", platform: mq.Multiplatforms, option: "limits",
 		block:  "target \"QM1\" {\nrecovery_window = \"6h\"\ntask \"archive\" \"extents\" {\nlimits { max_deletes = 1 }\n}\n}",
 		inject: fillDisk, want: "critical disk-filling"},
-	{name: "full disk, window of a task", platform: mq.Multiplatforms, option: "recovery-window",
+	{name: "full disk, window of a task", platform: mq.Multiplatforms, option: "recovery-window", hasOnlyCommands: true,
 		block:  "target \"QM1\" {\nrecovery_window = \"0s\"\ntask \"archive\" \"extents\" {\nrecovery_window = \"5d\"\n}\n}",
 		inject: fillDisk, want: "critical disk-filling"},
 	{name: "full disk, unsaved", platform: mq.Multiplatforms, option: "store", policy: `store = "vault"`,
@@ -134,7 +134,7 @@ var editIncidents = []editIncident{
 	{name: "full disk, mode plan", platform: mq.Multiplatforms, option: "delete", mode: "plan",
 		evening: `sim control -- rcdmqimg -m QM1 -t all *; sim control -- rcdmqimg -m QM2 -t all *`,
 		inject:  fillDisk, want: "critical disk-filling"},
-	{name: "full ASP, window", platform: mq.IBMi, option: "recovery-window",
+	{name: "full ASP, window", platform: mq.IBMi, option: "recovery-window", hasOnlyCommands: true,
 		inject: `sim fault QM1 asp 100`, want: "critical disk-filling"},
 }
 
@@ -249,6 +249,9 @@ func (i editIncident) test(t *testing.T) {
 	}
 	s := newBystanderSite(t, i)
 	s.writePolicy(i.block)
+	if strings.Contains(i.block, `recovery_window = "6h"`) { // the earlier window would still bind
+		s.do("note give-up QM1 --before now")
+	}
 	if i.inject != "" && i.option == "" {
 		s.do(i.inject)
 	}
@@ -366,7 +369,11 @@ func (s bystanderSite) followOption(status string) printededit.Edit {
 		s.enter(s.incident.platform, match[1]+" "+match[2])
 	}
 	s.notify()
-	if alarms := s.alarms(chat); slices.ContainsFunc(alarms, func(a string) bool { return strings.Contains(a, "disk-filling") }) {
+	unwanted := "disk-filling"
+	if strings.Contains(option, "The disk cannot hold") { // the forecast rightly goes on warning
+		unwanted = "critical disk-filling"
+	}
+	if alarms := s.alarms(chat); slices.ContainsFunc(alarms, func(a string) bool { return strings.Contains(a, unwanted) }) {
 		s.Errorf("after the option, the alarms are %q", alarms)
 	}
 

@@ -342,6 +342,8 @@ func (c fullDiskCase) takeOption(s diskSite, need string) (option string, wasRef
 		switch {
 		case command[1] != "mqhk":
 			s.enter(c.Platform, command[1]+" "+command[2])
+		case strings.HasPrefix(command[2], "note give-up"):
+			s.Log(s.do(command[2]))
 		case c.StoreFails: // the backup of the configuration then fails, even if the option copies no log
 			report := s.do("? " + command[2])
 			s.Log(report)
@@ -397,16 +399,16 @@ func (c fullDiskCase) usableSince(s diskSite, option string) time.Time {
 
 var optionHeading = regexp.MustCompile(`(?m)^Option \d+\. (\S+)$`)
 
-// checkOrderOfOptions checks that a shorter window is the last option with an edit, and that an option
+// checkOrderOfOptions checks that only notes and holds follow a give-up, and that an option
 // with a prerequisite has no edit.
 func checkOrderOfOptions(t *testing.T, plan string) {
-	isShortened := false
+	givesUp := false
 	for _, at := range optionHeading.FindAllStringSubmatchIndex(plan, -1) {
 		name := plan[at[2]:at[3]]
 		option, _, _ := strings.Cut(plan[at[0]:], "\n\n")
 		hasEdit := strings.Contains(option, `target "QM1" {`)
-		if isShortened && name != "note" && name != "hold" {
-			t.Errorf("option %s follows a shorter window", name)
+		if givesUp && name != "note" && name != "hold" {
+			t.Errorf("option %s follows a give-up", name)
 		}
 		if hasEdit && strings.Contains(option, "Prerequisite not met") {
 			t.Errorf("option %s has an edit, although a prerequisite is not met", name)
@@ -414,6 +416,6 @@ func checkOrderOfOptions(t *testing.T, plan string) {
 		if hasEdit && !strings.Contains(option, "Afterwards: ") {
 			t.Errorf("option %s does not say what to do afterwards", name)
 		}
-		isShortened = isShortened || name == "recovery-window"
+		givesUp = givesUp || name == "recovery-window"
 	}
 }

@@ -69,7 +69,7 @@ func (r *pageRunner) undoEdit(edit printededit.Edit) {
 	}
 }
 
-var optionCommand = lazyregexp.New(`(?m)^ +(mqhk (?:run|plan) --[^#\n]*)`)
+var optionCommand = lazyregexp.New(`(?m)^ +(mqhk (?:run --|plan --|note give-up )[^#\n]*)`)
 
 // takeOption follows the option with that name for ORDERS.
 func (r *pageRunner) takeOption(name, need string) printededit.Edit {
@@ -83,6 +83,10 @@ func (r *pageRunner) followOption(option string) printededit.Edit {
 	r.t.Helper()
 	edit := r.followEdit(option)
 	for _, command := range optionCommand.FindAllStringSubmatch(option, -1) {
+		if strings.HasPrefix(command[1], "mqhk note") {
+			r.run(command[1])
+			continue
+		}
 		r.run(command[1] + " --fail-on never") // the ASP counts as full until journaling resumes
 	}
 	return edit
@@ -212,7 +216,7 @@ func TestDiskFullPageIBMi(t *testing.T) {
 }
 
 // With a recovery window of 14 days, no way out of a full ASP gives up a backup until the operator
-// shortens the window. The backup that the shorter window covers still rolls forward.
+// runs the command for that. The backups that it leaves still roll forward.
 func TestDiskFullPageIBMiWindow(t *testing.T) {
 	testrun.Integration(t)
 	const (

@@ -39,9 +39,11 @@ type Request struct {
 	SameLog []string
 	Task    string // POLICY/TASK
 	Edits   []finding.Edit
-	// OnlyRelax is set for the options of "mqhk plan --need". It keeps an edit from making the recovery
-	// window of Task longer; the other retention settings are never changed so that they keep more.
-	// Only such a request can stop a task from saving segments.
+	// LacksWindow is set if a run has found that the log of Target needs a recovery window, and has none.
+	// An edit that lets its task make changes then states one too.
+	LacksWindow bool
+	// OnlyRelax is set for the options of "mqhk plan --need". Only such a request can stop a task from
+	// saving segments, or relax the tasks in use for the sake of one in mode plan.
 	OnlyRelax bool
 	// MovesWindow is set if the edits let the log of the recovery window move to a store. They then also
 	// apply to each other task whose window would keep that log on the system.
@@ -53,10 +55,10 @@ type Plan struct {
 	// Instructions are the lines for the operator; see [finding.Paragraphs]. They are empty if the
 	// configuration already has the values.
 	Instructions string
-	// Undo has the sentences that say when to set earlier values back, if any. They end the Instructions.
+	// Undo has the sentences that say when and how to undo the temporary edits, if any. They end the Instructions.
 	Undo    string
 	Changes []Change
-	// NewPolicy is the name of the policy to write, if the task is in a bundled one.
+	// NewPolicy is the name of the policy to write, if the task is in a bundled one and must be replaced.
 	NewPolicy string
 }
 
@@ -67,6 +69,8 @@ type Change struct {
 	Policy  policies.Policy // its variant for Target
 	Task    policies.Task
 	Earlier string // the value before; see [policies.Configuration.Setting]
+
+	isFirstWindow bool // the editor has added it, because the target has no recovery window
 }
 
 // ErrUnknownTask means that no policy has the task of a request on its target.
@@ -85,7 +89,10 @@ func (t policyTask) isInModeApply() bool { return t.policy.ModeOf(t.Task) == pol
 // isLive reports whether the task is in mode apply, and in the configuration.
 func (t policyTask) isLive() bool { return t.isInModeApply() && !t.policy.External }
 
-func (t policyTask) window() time.Duration { return t.RecoveryWindow }
+// inheritsWindow reports whether the task takes the window of the target's other tasks; see [policies.Task.On].
+func (t policyTask) inheritsWindow(target mq.Target) bool {
+	return !t.HasWindow && target.Platform != mq.ZOS
+}
 
 // Plan returns the instructions for a request. Any error but [ErrUnknownTask] says what the operator
 // must do before the edit is possible. The plan may then still list the changes.
@@ -113,15 +120,16 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	var lines []string
 	policyOf := func(c Change) policies.Position { return c.Policy.At }
 	for _, ofPolicy := range repeat.Group(plan.Changes, policyOf) {
-		more, err := e.describePolicy(&plan, ofPolicy)
+		more, err := e.describePolicy(&plan, r, ofPolicy)
 		if err != nil {
 			return Plan{Changes: plan.Changes}, err
 		}
 		lines = append(lines, more...)
 	}
-	if losesBackups(plan.Changes) {
-		lines = append(lines, fmt.Sprintf("%s has no recovery window, so mqhk will then delete the log of each backup that has no note. "+
-			"If you rely on backups, or a script cleans this log, first read docs/guides/going-live.md.", r.Target.Name))
+	if slices.ContainsFunc(plan.Changes, func(c Change) bool { return c.isFirstWindow }) {
+		lines = append(lines, fmt.Sprintf(`Without a recovery_window, no log of %s is deleted. "16d" keeps the log of all backups of the last 16 days, `+
+			`and needs room for 18 days of log. If you never roll a backup forward, write "0s" instead: every backup without a note then loses its log. `+
+			"If a script cleans this log, first read docs/guides/going-live.md.", r.Target.Name))
 	}
 	if len(instances) > 1 {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
@@ -136,15 +144,6 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	plan.Undo = strings.Join(undo, "\n")
 	plan.Instructions = strings.Join(append(lines, undo...), "\n")
 	return plan, nil
-}
-
-// losesBackups reports whether the changes turn deletion on for a log that no recovery window
-// protects. On z/OS, mqhk keeps the whole log in that case.
-func losesBackups(changes []Change) bool {
-	hasWindow := slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == recovery.SettingWindow })
-	return !hasWindow && slices.ContainsFunc(changes, func(c Change) bool {
-		return c.Setting == "mode" && c.Task.UsesStrategy() && c.Task.RecoveryWindow == 0 && c.Target.Platform != mq.ZOS
-	})
 }
 
 func names(targets []mq.Target) []string {
@@ -225,23 +224,29 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 	own := tasks[i]
 	others := slices.DeleteFunc(slices.Delete(tasks, i, i+1), func(t policyTask) bool { return !t.UsesStrategy() || !own.UsesStrategy() })
 
+	hasWindow := own.HasWindow || slices.ContainsFunc(others, func(t policyTask) bool { return t.HasWindow })
+	if r.LacksWindow && hasWindow { // the operator has chosen one since that run
+		r.Edits = slices.DeleteFunc(slices.Clone(r.Edits), isWindow)
+	}
+
 	var changes []Change
 	for _, edit := range r.Edits {
 		keepsMore, isRetention := r.compareRetention(own.RetentionRule(), edit)
-		// If the window is already shorter than a temporary one, the operator may be halfway through older
-		// advice. New instructions would give that short window as the value to set back.
-		mayLengthen := isWindow(edit) && !r.OnlyRelax && edit.Until == ""
-		if keepsMore || !isRetention || mayLengthen || r.MovesWindow && holdsWindowBack(own, edit) {
+		if keepsMore || !isRetention || r.MovesWindow && holdsWindowBack(own, edit) {
 			changes = append(changes, e.change(instance, own, edit)...)
 		}
 	}
 
 	// The recovery windows of the tasks in mode plan bind until a configured task is in mode apply.
 	windowsBind := !own.isLive() && !slices.ContainsFunc(others, policyTask.isLive)
-	goesLive := !own.policy.External && slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "mode" })
-	if windowsBind && goesLive {
+	setsMode := slices.ContainsFunc(changes, func(c Change) bool { return c.Setting == "mode" })
+	if windowsBind && setsMode && !own.policy.External {
 		windowsBind = false
-		changes = withInheritedWindow(changes, own, others, r.Edits)
+		changes = append(changes, keepLongestWindow(instance, own, others)...)
+	}
+	if r.LacksWindow && setsMode && own.UsesStrategy() && !hasWindow {
+		edit := finding.Set(recovery.SettingWindow, recovery.AdvisedWindow)
+		changes = append(changes, Change{Edit: edit, Target: instance, Policy: own.policy, Task: own.Task, isFirstWindow: true})
 	}
 
 	// A segment stays while any task keeps it. So an edit that lets more log go also changes each task
@@ -250,13 +255,14 @@ func (e Editor) changesOn(instance mq.Target, reporter policyTask, r Request) []
 		return changes
 	}
 	for _, edit := range r.Edits {
-		if isWindow(edit) && !r.OnlyRelax && own.window() <= durationOf(edit) { // it lets no log go
-			continue
-		}
 		for _, other := range others {
 			binds := other.isInModeApply() || isWindow(edit) && windowsBind
 			keepsMore, _ := r.compareRetention(other.RetentionRule(), edit)
-			if binds && (keepsMore || r.MovesWindow && other.window() > 0 && holdsWindowBack(other, edit)) {
+			if isWindow(edit) { // only a shorter one lets log go
+				keepsMore = min(own.RecoveryWindow, other.RecoveryWindow) > durationOf(edit)
+			}
+			mayKeepWindow := other.RecoveryWindow > 0 || other.inheritsWindow(instance)
+			if binds && (keepsMore || r.MovesWindow && mayKeepWindow && holdsWindowBack(other, edit)) {
 				changes = append(changes, e.change(instance, other, edit)...)
 			}
 		}
@@ -282,7 +288,7 @@ func (e Editor) change(instance mq.Target, t policyTask, edit finding.Edit) []Ch
 	}
 	edit.AllTasks = edit.AllTasks && edit.Setting == "mode"
 	earlier := e.Config.Setting(t.policy, t.Task, edit.Setting)
-	if earlier == edit.Value {
+	if earlier == edit.Value && !(isWindow(edit) && t.inheritsWindow(instance)) { // to state "0s" is a change
 		return nil
 	}
 	return []Change{{Edit: edit, Target: instance, Policy: t.policy, Task: t.Task, Earlier: earlier}}
@@ -346,26 +352,22 @@ func withAllowed(edit finding.Edit, task policies.Task) finding.Edit {
 	return edit
 }
 
-// withInheritedWindow gives own, which changes to mode apply, the longest recovery window of the
-// others. Their windows then no longer bind, and their backups must not be given up by accident.
-func withInheritedWindow(changes []Change, own policyTask, others []policyTask, edits []finding.Edit) []Change {
+// keepLongestWindow returns the change that gives own, which changes to mode apply, the longest recovery
+// window of the others, if it needs one. Their windows then no longer bind, and no apply may have promised
+// them, so their backups would be given up by accident.
+func keepLongestWindow(instance mq.Target, own policyTask, others []policyTask) []Change {
 	var longest time.Duration
 	for _, other := range others {
-		longest = max(longest, other.window())
+		longest = max(longest, other.RecoveryWindow)
 	}
-	if longest <= own.window() {
-		return changes
+	if longest <= own.RecoveryWindow || own.inheritsWindow(instance) {
+		return nil
 	}
-	inherited := finding.Set(recovery.SettingWindow, longest)
-	window := Change{Edit: inherited, Target: changes[0].Target, Policy: own.policy, Task: own.Task, Earlier: inherited.Value}
-	if shorter, ok := find(edits, recovery.SettingWindow); ok {
-		window.Edit = shorter
-	}
-	return append(slices.DeleteFunc(changes, func(c Change) bool { return c.Setting == recovery.SettingWindow }), window)
+	return []Change{{Edit: finding.Set(recovery.SettingWindow, longest), Target: instance, Policy: own.policy, Task: own.Task}}
 }
 
 // compareRetention reports whether a rule keeps more log than it would with an edit. isRetention is
-// false for a setting that does not decide which log is kept.
+// false for a setting that is not one of [recovery.Settings].
 func (r Request) compareRetention(rule recovery.RetentionRule, edit finding.Edit) (keepsMore, isRetention bool) {
 	setting, isRetention := recovery.FindSetting(edit.Setting)
 	if !isRetention {
@@ -385,8 +387,6 @@ func parseLike(sample any, edit finding.Edit) any {
 	text := strings.Trim(edit.Value, `"`)
 	var value any
 	switch sample.(type) {
-	case time.Duration:
-		value = durationOf(edit)
 	case recovery.Strategy:
 		value, _ = recovery.ParseStrategy(text)
 	case recovery.Unsaved:
@@ -398,13 +398,19 @@ func parseLike(sample any, edit finding.Edit) any {
 }
 
 // describePolicy returns the instructions for the changes to one policy.
-func (e Editor) describePolicy(plan *Plan, changes []Change) ([]string, error) {
+func (e Editor) describePolicy(plan *Plan, r Request, changes []Change) ([]string, error) {
 	byTarget := repeat.Group(changes, func(c Change) string { return c.Target.Name })
 	if bundled := changes[0].Policy; bundled.Bundled {
 		targets := repeat.Distinct(changes, func(c Change) string { return c.Target.Name })
 		name, text, err := e.Config.ExtendingPolicy(bundled, targets, blockChanges(byTarget[0]))
-		plan.NewPolicy = name
-		lead := fmt.Sprintf("Policy %s is bundled with mqhk and cannot be changed. Add this policy to the configuration, and use it instead:", bundled.Name)
+		lead := fmt.Sprintf("Policy %s is bundled with mqhk and cannot be changed. Add this policy to the configuration", bundled.Name)
+		if r.LacksWindow && !slices.ContainsFunc(changes, func(c Change) bool { return !isWindow(c.Edit) }) {
+			// The new policy is in mode plan, so an apply could not use it. But the bundled one inherits its window.
+			lead += fmt.Sprintf(", and %s keeps its recovery window too:", bundled.Name)
+		} else {
+			lead += ", and use it instead:"
+			plan.NewPolicy = name
+		}
 		return append([]string{lead}, indent(text)...), err
 	}
 	var lines []string
@@ -430,22 +436,20 @@ func indent(text string) []string {
 	return strings.Split(finding.CodeIndent+strings.ReplaceAll(text, "\n", "\n"+finding.CodeIndent), "\n")
 }
 
-// blockChanges says where in the block of one target and policy each change is written.
 func blockChanges(changes []Change) []policies.Change {
 	var written []policies.Change
 	for _, c := range changes {
-		inTask := policies.Change{Task: c.Task.Name, Setting: c.Setting, Value: c.Value}
-		inBlock := policies.Change{Setting: c.Setting, Value: c.Value}
-		switch {
-		case c.AllTasks && c.Policy.SetsModePlan(c.Task):
-			written = append(written, inTask)
-		case c.AllTasks, c.Setting == recovery.SettingWindow && isOnlyWindow(c):
-			written = append(written, inBlock)
-		default:
-			written = append(written, inTask)
-		}
+		written = append(written, c.inBlock())
 	}
 	return written
+}
+
+// inBlock says where in the target block the change is written.
+func (c Change) inBlock() policies.Change {
+	if c.AllTasks && !c.Policy.SetsModePlan(c.Task) || isWindow(c.Edit) && isOnlyWindow(c) {
+		return policies.Change{Setting: c.Setting, Value: c.Value}
+	}
+	return policies.Change{Task: c.Task.Name, Setting: c.Setting, Value: c.Value}
 }
 
 // isOnlyWindow reports whether the recovery_window of a target block has the effect of a change.
@@ -456,26 +460,55 @@ func isOnlyWindow(c Change) bool {
 	return !slices.ContainsFunc(c.Policy.Tasks, isOther) && !c.Policy.BlockSets(c.Task, c.Setting)
 }
 
-// undoSentences say when to set each earlier value back.
+// undoSentences say when and how to undo each temporary change.
 func undoSentences(changes []Change) []string {
+	policyOf := func(c Change) string { return c.Policy.Name }
+	namesPolicy := len(repeat.Distinct(changes, policyOf)) > 1
 	var sentences []string
-	policyCount := len(repeat.Distinct(changes, func(c Change) string { return c.Policy.Name }))
-	temporary := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.Until == "" || c.Earlier == "" })
+	temporary := slices.DeleteFunc(slices.Clone(changes), func(c Change) bool { return c.Until == "" })
 	for _, group := range repeat.Group(temporary, func(c Change) string { return c.Until }) {
-		steps := repeat.Distinct(group, func(c Change) string {
-			_, name, isNested := strings.Cut(c.Setting, ".")
-			if !isNested {
-				name = c.Setting
+		var steps []string
+		for _, ofPolicy := range repeat.Group(group, policyOf) {
+			name := policyOf(ofPolicy[0])
+			where := ""
+			if namesPolicy {
+				where = " in policy " + name
 			}
-			if policyCount > 1 {
-				name += " in policy " + c.Policy.Name
-			}
-			return name + " back to " + c.Earlier
-		})
+			hasOthers := slices.ContainsFunc(changes, func(c Change) bool { return policyOf(c) == name && c.Until != group[0].Until })
+			steps = append(steps, undoSteps(ofPolicy, where, hasOthers)...)
+		}
 		until := strings.Join(strings.Fields(group[0].Until), " ")
-		sentences = append(sentences, fmt.Sprintf("%s, set %s.", until, humanize.List(steps)))
+		sentences = append(sentences, fmt.Sprintf("%s, %s.", until, humanize.List(steps)))
 	}
 	return sentences
+}
+
+// undoSteps says how to undo changes to one policy. A line that mqhk has added is removed. With its earlier
+// value, it would keep the target from following later edits of the policy. hasOthers is set if the blocks
+// have further changes, which stay.
+func undoSteps(changes []Change, where string, hasOthers bool) []string {
+	hadBlock := slices.ContainsFunc(changes, func(c Change) bool { return c.Policy.Target != "" })
+	if !hadBlock && !hasOthers && !changes[0].Policy.Bundled {
+		targets := repeat.Distinct(changes, func(c Change) string { return c.Target.Name })
+		return []string{"remove the block for " + humanize.List(targets) + where}
+	}
+	var steps, added []string
+	for _, c := range changes {
+		name := c.Setting[strings.Index(c.Setting, ".")+1:]
+		if c.Policy.BlockHasLine(c.inBlock()) {
+			steps = append(steps, "set "+name+where+" back to "+c.Earlier)
+		} else if !slices.Contains(added, name) {
+			added = append(added, name)
+		}
+	}
+	if len(added) > 0 {
+		lines := "line"
+		if len(added) > 1 {
+			lines = "lines"
+		}
+		steps = append(steps, fmt.Sprintf("remove the %s with %s from the target block%s", lines, humanize.List(added), where))
+	}
+	return repeat.Distinct(steps, func(step string) string { return step })
 }
 
 // Reported is a finding with the task that has reported it.
@@ -491,11 +524,12 @@ func (e Editor) Complete(target mq.Target, sameLog []string, findings []Reported
 		task string
 		edit finding.Edit
 	}
+	lacksWindow := slices.ContainsFunc(findings, func(f Reported) bool { return f.Code == finding.WindowMissing })
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f Reported) bool { return f.Edit == finding.Edit{} })
 	var withBlock []Reported
 	for _, alike := range repeat.Group(findings, func(f Reported) key { return key{f.Task, f.Edit} }) {
 		edit := alike[0].Edit
-		plan, err := e.Plan(Request{Target: target, SameLog: sameLog, Task: alike[0].Task, Edits: []finding.Edit{edit}})
+		plan, err := e.Plan(Request{Target: target, SameLog: sameLog, Task: alike[0].Task, Edits: []finding.Edit{edit}, LacksWindow: lacksWindow})
 		instructions := plan.Instructions
 		switch {
 		case errors.Is(err, ErrUnknownTask):

@@ -233,7 +233,7 @@ func strictPolicy(name, mode, more string) string {
 	return fmt.Sprintf(`policy %q {
 extends = "conservative"
 mode = %q
-recovery_window = "16d"
+recovery_window = "18d"
 task "archive" "extents" {
 %[3]s}
 task "journal" "receivers" {
@@ -433,6 +433,7 @@ func taskSettings() []string {
 var adviceWithoutEdit = map[string]string{
 	`set "backup_queue_manager" in the sharing_group block`: "that block is about one target",
 	`raise "timeout"`: "it is the timeout of a connection, a notification or the plugins, and not that of a task",
+	`move the log to a store, or shorten the recovery window`: "only the site knows which length its backups allow",
 }
 
 // notAdvice has the phrases in which a verb of advice is something else.

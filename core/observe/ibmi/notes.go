@@ -21,11 +21,11 @@ func (jr *journalReader) noteRanges(timeline []slot) (ranges, holds []recovery.R
 			f := finding.New(finding.SegmentMissing, "%s needs the journal from %s, which is neither on the system nor in a store", n, n.Segment)
 			f.BlocksDeletion = false // the hold does that, and the list of receivers is sound
 			jr.Report(f.WithRemedy(finding.GiveUpNotedLog))
-			holds = append(holds, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String()})
+			holds = append(holds, recovery.RequiredRange{Kind: recovery.Hold, From: 1, Source: n.String(), NoteID: n.ID})
 		case i < 0:
 			holds = append(holds, jr.HoldForNote(n, fmt.Sprintf("names %q, which is neither on the system nor in a store", n.Segment)))
 		default:
-			ranges = append(ranges, recovery.RequiredRange{Kind: n.RangeKind(), From: recovery.Position(i + 1), Name: timeline[i].segment.ID.Name, Source: n.String()})
+			ranges = append(ranges, recovery.RequiredRange{Kind: n.RangeKind(), From: recovery.Position(i + 1), Name: timeline[i].segment.ID.Name, Source: n.String(), NoteID: n.ID})
 		}
 	}
 	return ranges, holds

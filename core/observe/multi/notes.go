@@ -64,6 +64,7 @@ func (r *logReader) addNoteRange(n agentstate.Note, kind recovery.RangeKind, ski
 		r.holdForNote(n, "names "+n.Segment+", whose number is not clearly older than "+mq.ExtentName(r.origin))
 	default:
 		r.addRequired(kind, offset, recovery.OriginNote, n.String(), false /* fromErrorLog */)
+		r.required[len(r.required)-1].NoteID = n.ID
 	}
 }
 

@@ -17,11 +17,12 @@ import (
 
 // Edit is the change of the configuration that a text tells an operator to make.
 type Edit struct {
-	// NewPolicy names the policy that the edit adds, if any.
+	// NewPolicy names the policy that the edit adds to be used instead of a bundled one, if any.
 	NewPolicy string
 
 	blocks []block
-	undos  [][]string // matches of undoPattern
+	// These have the matches of the patterns for the ways to undo it.
+	setBack, removeLines, removeBlocks [][]string
 }
 
 type block struct {
@@ -34,9 +35,11 @@ type block struct {
 var (
 	leadPattern = wrapped(`Add this block inside policy "(?P<policy>[^"]+)" \((?P<file>[^\n]+)\):\n|` +
 		`In policy "(?P<policy>[^"]+)" \((?P<file>[^\n]+)\), replace the block for (?P<replaces>\S+) with this one:\n|` +
-		`Policy \S+ is bundled [^:]+ Add this policy to the configuration, and use it instead:\n`)
-	undoPattern   = wrapped(`(\w+)(?: in policy (\S+))? back to ("[^"]*"|\[[^\]]*\]|\w+)`)
-	headerPattern = regexp.MustCompile(`(?:policy|target) "([^"]+)"`)
+		`Policy \S+ is bundled [^:]+ Add this policy to the configuration, and (?:(?P<instead>use it instead)|\S+ keeps its recovery window too):\n`)
+	removeLinesPattern = wrapped(`remove the lines? with ([\w,\s]+?) from the target block(?: in policy ([\w-]+))?`)
+	removeBlockPattern = wrapped(`remove the block for [\w-]+(?:(?:,| and) [\w-]+)*?(?: in policy ([\w-]+)|\.)`)
+	setBackPattern     = wrapped(`set (\w+)(?: in policy (\S+))? back to ("[^"]*"|\[[^\]]*\]|\w+)`)
+	headerPattern      = regexp.MustCompile(`(?:policy|target) "([^"]+)"`)
 )
 
 func wrapped(pattern string) *regexp.Regexp {
@@ -54,8 +57,9 @@ func Parse(text string) (Edit, error) {
 		}
 		group := func(name string) string { return string(leadPattern.ExpandString(nil, "${"+name+"}", text, at)) }
 		b := block{policy: group("policy"), file: group("file"), replaces: group("replaces")}
+		isUsedInstead := group("instead") != ""
 		b.text, text = cutBlock(text[at[1]:])
-		if b.file == "" {
+		if isUsedInstead {
 			e.NewPolicy = b.label()
 		}
 		e.blocks = append(e.blocks, b)
@@ -65,7 +69,9 @@ func Parse(text string) (Edit, error) {
 	}
 	sentences, _, _ := strings.Cut(text, "\n\n")
 	sentences = leadPattern.Split(sentences, 2)[0]
-	e.undos = undoPattern.FindAllStringSubmatch(sentences, -1)
+	e.setBack = setBackPattern.FindAllStringSubmatch(sentences, -1)
+	e.removeLines = removeLinesPattern.FindAllStringSubmatch(sentences, -1)
+	e.removeBlocks = removeBlockPattern.FindAllStringSubmatch(sentences, -1)
 	return e, nil
 }
 
@@ -90,7 +96,7 @@ func (b block) label() string {
 }
 
 // IsTemporary reports whether the text says how to undo the edit.
-func (e Edit) IsTemporary() bool { return len(e.undos) > 0 }
+func (e Edit) IsTemporary() bool { return len(e.setBack)+len(e.removeLines)+len(e.removeBlocks) > 0 }
 
 // Follow changes the files as the text says. A relative file name starts at the parent of configDir.
 func (e Edit) Follow(configDir string) error {
@@ -102,30 +108,43 @@ func (e Edit) Follow(configDir string) error {
 	return nil
 }
 
-// Undo sets the earlier values back in the blocks that [Edit.Follow] has written.
+// Undo changes or removes the blocks that [Edit.Follow] has written, as the text says.
 func (e Edit) Undo(configDir string) error {
 	if !e.IsTemporary() {
 		return errors.New("the text does not say how to undo the edit")
 	}
 	blocks := slices.Clone(e.blocks)
-	for _, undo := range e.undos {
-		name := undo[1]
-		policy := undo[2]
-		value := undo[3]
+	replaceLine := func(name, policy, line string) error {
 		argument := regexp.MustCompile(`\b` + name + ` *= .*`)
 		isFound := false
 		for i, b := range blocks {
 			if argument.MatchString(b.text) && (policy == "" || policy == b.policy) {
-				blocks[i].text = argument.ReplaceAllLiteralString(b.text, name+" = "+value)
+				blocks[i].text = argument.ReplaceAllLiteralString(b.text, line)
 				isFound = true
 			}
 		}
 		if !isFound {
-			return fmt.Errorf("the text says to set %s, but no block has that setting", undo[0])
+			return fmt.Errorf("the text says to undo %s, but no block has that setting", name)
+		}
+		return nil
+	}
+	for _, match := range e.setBack {
+		if err := replaceLine(match[1], match[2], match[1]+" = "+match[3]); err != nil {
+			return err
+		}
+	}
+	for _, match := range e.removeLines {
+		for _, name := range wrapped(`,? and |, `).Split(match[1], -1) {
+			if err := replaceLine(name, match[2], ""); err != nil {
+				return err
+			}
 		}
 	}
 	for _, b := range blocks {
 		b.replaces = b.label()
+		if slices.ContainsFunc(e.removeBlocks, func(match []string) bool { return match[1] == "" || match[1] == b.policy }) {
+			b.text = ""
+		}
 		if err := b.paste(configDir); err != nil {
 			return err
 		}

@@ -201,12 +201,18 @@ func (p Planner) imagesPlanned(step space.Step) finding.Finding {
 	return finding.ForTarget(p.Request.Target.Name, finding.ImagesPlanned, "%s", text)
 }
 
-// withoutLimits returns p without the settings that only postpone a delete.
+// withoutLimits returns p without the settings that only postpone a delete, in any task. A missing
+// window counts as one of them, because the site will state one.
 func (p Planner) withoutLimits() Planner {
-	rule := &p.Request.Retention
-	rule.RecoveryWindow = 0
-	rule.MaxDeletes = 0
-	rule.MaxPercent = 0
+	rules := slices.Concat([]recovery.RetentionRule{p.Request.Retention}, p.Request.Storage.OtherRules)
+	for i := range rules {
+		rules[i].RecoveryWindow = 0
+		rules[i].LacksWindow = false
+		rules[i].MaxDeletes = 0
+		rules[i].MaxPercent = 0
+	}
+	p.Request.Retention = rules[0]
+	p.Request.Storage.OtherRules = rules[1:]
 	return p
 }
 
@@ -228,7 +234,8 @@ func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageO
 	if p.isStoreUnreadable() { // log can then leave only without a copy
 		relaxed.Request.Retention.Unsaved = recovery.DeleteUnsaved
 	}
-	if option.IsTaken() || relaxed.Request.Retention == p.Request.Retention {
+	isSame := relaxed.Request.Retention == p.Request.Retention && slices.Equal(relaxed.Request.Storage.OtherRules, p.Request.Storage.OtherRules)
+	if option.IsTaken() || isSame {
 		return option
 	}
 	relaxed.Decision = recovery.Decide([]recovery.Inventory{p.inventory()}, relaxed.Request.Retention)
@@ -251,7 +258,7 @@ func (p Planner) addDueImages(ctx context.Context, option *sdk.ImageOption, inpu
 	if !isDue {
 		return
 	}
-	// The estimate is an upper bound. To count it would make a shorter window give up more backups.
+	// The estimate is an upper bound. To count it would make an option give up more backups.
 	likely := forecast.images.Content
 	if history.Measured != nil {
 		likely = max(likely, history.Measured.Bytes)

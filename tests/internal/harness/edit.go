@@ -43,7 +43,44 @@ func cmdFollowEdit(ts *testscript.TestScript, neg bool, args []string) {
 	ts.Setenv(followedVariable, text)
 }
 
-// cmdUndoEdit implements the script command "undoedit", which undoes the last "followedit" as its text says.
+var (
+	optionCommand = regexp.MustCompile(`(?m)^ +(mqhk|rcdmqimg|RCDMQMIMG|CHGJRN) ([^#\n]*)`)
+	optionTarget  = regexp.MustCompile(`Options to free .* on (\S+) `)
+)
+
+// cmdFollowOption implements the script command "followoption NAME", which takes the first option with that
+// name in the latest output of mqhk plan --need. It makes the edit, if there is one, and enters the commands
+// in their order. Each must succeed, whatever its alarms.
+func cmdFollowOption(ts *testscript.TestScript, neg bool, args []string) {
+	if neg || len(args) != 1 {
+		ts.Fatalf("usage: followoption NAME")
+	}
+	report := ts.ReadFile("stdout")
+	option := regexp.MustCompile(`(?ms)^Option \d+\. ` + args[0] + `\n.*?\n\n`).FindString(report)
+	if !optionCommand.MatchString(option) {
+		ts.Fatalf("stdout has no option %s with commands", args[0])
+	}
+	if strings.Contains(option, `target "`) {
+		_, err := FollowEdit(option, ts.MkAbs("mqhk.d"))
+		ts.Check(err)
+		ts.Setenv(followedVariable, option)
+	}
+	for _, match := range optionCommand.FindAllStringSubmatch(option, -1) {
+		words := strings.Fields(strings.ReplaceAll(match[2], "'", ""))
+		switch {
+		case match[1] == "rcdmqimg":
+			words = append([]string{"sim", "control", "--", match[1]}, words...)
+		case match[1] != "mqhk":
+			words = []string{"sim", "cl", optionTarget.FindStringSubmatch(report)[1], match[1] + " " + match[2]}
+		case words[0] == "run" || words[0] == "plan":
+			words = append(words, "--fail-on", "never")
+		}
+		ts.Logf("mqhk %s", strings.Join(words, " "))
+		cmdMqhk(ts, false, words)
+	}
+}
+
+// cmdUndoEdit implements the script command "undoedit", which undoes the last "followedit" or "followoption" as its text says.
 func cmdUndoEdit(ts *testscript.TestScript, neg bool, args []string) {
 	if neg || len(args) > 0 {
 		ts.Fatalf("usage: undoedit")

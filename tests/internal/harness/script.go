@@ -37,7 +37,7 @@ func ScriptParams(t *testing.T) testscript.Params {
 		"mqhk": cmdMqhk, "exits": cmdExits, "damage": cmdDamage, "machine": cmdMachine, "edit": cmdEdit,
 		"capture": cmdCapture, "put": cmdPut, "noimages": cmdNoImages, "forge": cmdForge, "tmpfs": cmdTmpfs,
 		"pause": paused.cmdPause, "resume": paused.cmdResume, "ledgerfaults": cmdLedgerFaults,
-		"follow": cmdFollow, "followedit": cmdFollowEdit, "undoedit": cmdUndoEdit, "zerowindow": cmdZeroWindow,
+		"follow": cmdFollow, "followedit": cmdFollowEdit, "followoption": cmdFollowOption, "undoedit": cmdUndoEdit, "zerowindow": cmdZeroWindow,
 	}
 	params.Condition = func(name string) (bool, error) {
 		switch name {

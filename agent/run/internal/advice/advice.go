@@ -3,15 +3,11 @@
 package advice
 
 import (
-	"cmp"
 	"context"
-	"fmt"
 	"slices"
-	"strconv"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/editor"
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -30,8 +26,14 @@ type Request struct {
 	Bytes int64
 
 	Task guard.Task
-	// Rule keeps what the task and all other tasks that bind it keep.
+	// Rule keeps what the task and all other tasks that bind it keep, including a promise.
 	Rule recovery.RetentionRule
+	// StatedWindow is the recovery window of the policies. If LacksWindow is set, they have none yet, and
+	// each step states this one.
+	StatedWindow time.Duration
+	LacksWindow  bool
+	// GiveUpArgs returns the arguments of "mqhk note give-up" for a value of --before.
+	GiveUpArgs func(before string) []string
 	// Edit plans the edits of a step; see [editor.Editor.Plan] and [editor.Request.MovesWindow].
 	Edit         func(edits []finding.Edit, movesWindow bool) (editor.Plan, error)
 	IsInModePlan bool
@@ -55,8 +57,10 @@ func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Findi
 	r.CanArchive = r.CanArchive && r.CopyFailure == "" && store.CheckWritable(ctx) == nil
 
 	var options recovery.ReclaimPlan
-	// Raising an exceeded limit is one of the steps.
-	isObstacle := func(f finding.Finding) bool { return f.BlocksAllLog() && f.Code != finding.PercentLimitExceeded }
+	// Raising an exceeded limit is one of the steps, and each step states a missing window.
+	isObstacle := func(f finding.Finding) bool {
+		return f.BlocksAllLog() && f.Code != finding.PercentLimitExceeded && f.Code != finding.WindowMissing
+	}
 	switch i := slices.IndexFunc(r.Findings, isObstacle); {
 	case i >= 0 || r.IsBlocked:
 		options.Blocked = r.Findings[max(i, 0)].Message
@@ -67,7 +71,7 @@ func FreeSpace(ctx context.Context, r Request) (*record.Reclaim, []finding.Findi
 	}
 	reclaim := &record.Reclaim{Bytes: r.Bytes, Blocked: options.Blocked, Met: options.Met, PolicyFile: r.PolicyFile}
 	if options.Blocked == "" {
-		reclaim.Releases = r.releases(ctx)
+		reclaim.Releases = r.releases(ctx, options)
 		if images := r.imageOption(); !images.IsTaken() {
 			reclaim.NoImages = images.Reason
 		}
@@ -110,10 +114,11 @@ func (r Request) afterImages() []recovery.Inventory {
 func (r Request) reclaimOptions() recovery.ReclaimOptions {
 	plan := r.Plan.Space
 	if plan == nil {
-		return recovery.ReclaimOptions{}
+		return recovery.ReclaimOptions{StatedWindow: r.StatedWindow}
 	}
 	images := r.imageOption()
 	return recovery.ReclaimOptions{
+		StatedWindow:  r.StatedWindow,
 		CannotArchive: r.cannotArchive(),
 		AfterImages:   r.afterImages(),
 
@@ -131,58 +136,4 @@ func (r Request) reclaimOptions() recovery.ReclaimOptions {
 func (r Request) cannotArchive() bool {
 	plan := r.Plan.Space
 	return plan != nil && (!r.CanArchive || plan.Decision.ArchiveRest.Verdict == space.NoRoom || plan.Disk.Staging == space.StoreOnDisk)
-}
-
-// releases returns the notes and holds of a target that can keep log.
-func (r Request) releases(ctx context.Context) []record.Release {
-	target := r.Task.Target
-	if r.Ledger == nil {
-		return nil
-	}
-	// The plan has just read both, and is blocked if that fails.
-	notes, _ := r.Notes(ctx, target.Name)
-	holds, _ := r.Holds(ctx, target.Name)
-	if now, err := r.AgentTime(ctx, target); err == nil {
-		holds = ledger.Unexpired(holds, now)
-	}
-	var releases []record.Release
-	for _, n := range notes {
-		if n.Kind == ledger.DataBackup {
-			releases = append(releases, record.Release{
-				GivesUp: fmt.Sprintf("rolling the backup of note %d forward (%s)", n.ID, cmp.Or(n.Text, n.At.Format(time.DateOnly))),
-				Args:    []string{"note", "end", n.Target, strconv.FormatInt(n.ID, 10)},
-			})
-		}
-	}
-	for _, h := range holds {
-		release := record.Release{
-			GivesUp: fmt.Sprintf("the log that hold %d keeps (%s)", h.ID, h.Reason),
-			Args:    []string{"hold", "lift", strconv.FormatInt(h.ID, 10)},
-		}
-		if oldest, ok := r.oldestHeld(h); ok {
-			release.NoteArgs = []string{"note", "data-backup", target.Name, fmt.Sprintf("log of hold %d", h.ID), "--segment", oldest.String()}
-		}
-		releases = append(releases, release)
-	}
-	return releases
-}
-
-// oldestHeld returns the segment from which a note would keep the same log as a hold. It returns false if
-// a note cannot replace the hold.
-func (r Request) oldestHeld(h ledger.Hold) (recovery.SegmentID, bool) {
-	inventory := r.Snapshot.Inventories[0]
-	if h.UntilStart || inventory.Remover == recovery.ByManager {
-		return recovery.SegmentID{}, false
-	}
-	for _, required := range inventory.Required {
-		if required.HoldID != strconv.FormatInt(h.ID, 10) {
-			continue
-		}
-		for _, s := range inventory.Segments {
-			if s.To >= required.From && s.State != recovery.Absent {
-				return s.ID, true
-			}
-		}
-	}
-	return recovery.SegmentID{}, false
 }

@@ -39,22 +39,43 @@ func (r Request) describeStep(ctx context.Context, step recovery.Step) record.Re
 		entry.Commands = r.imageOption().Commands
 		entry.AppliesFirst = step.Total != step.Bytes || step.Cost != recovery.CostImages
 	}
-	usableSince := recovery.WindowOf(r.Snapshot.Inventories, step.Rule).UsableSince
-	if !usableSince.IsZero() {
+	if step.Cost == recovery.CostWindow {
+		r.addGiveUp(&entry, step)
+	}
+	usableSince := recovery.WindowOf(step.Inventories, step.Rule).UsableSince
+	if !usableSince.IsZero() && !entry.GivesUpAll { // that depends on when the operator runs the command
 		usableSince = usableSince.Add(time.Minute - 1).UTC().Truncate(time.Minute) // an earlier time would promise too much
 		entry.UsableSince = usableSince.Format(time.RFC3339)
 	}
-	entry.Explanation = r.explain(step, entry.Store)
+	entry.Explanation = r.explain(step, entry)
 	entry.GivesUp = r.describeLoss(step, usableSince)
 	r.addEdit(&entry, step)
 	return entry
 }
 
+// addGiveUp completes the entry of a step with the command that gives up backups.
+func (r Request) addGiveUp(entry *record.ReclaimStep, step recovery.Step) {
+	if !step.GiveUpBefore.IsZero() {
+		entry.GiveUpArgs = r.GiveUpArgs(recovery.FormatGiveUpTime(step.GiveUpBefore))
+		return
+	}
+	entry.GiveUpArgs = r.GiveUpArgs("now")
+	entry.GivesUpAll = true
+	if !step.HasImages {
+		return
+	}
+	// The command must follow the images, so the step cannot leave them to its apply.
+	images := r.imageOption()
+	entry.Commands = images.Commands
+	disk := r.Plan.Space.Disk
+	entry.AppliesFirst = step.FreesBeforeImages && (disk.Size == 0 || !disk.FitsBesideReserve(images.Writes))
+}
+
 // explain says what a step does.
-func (r Request) explain(step recovery.Step, storeName string) string {
+func (r Request) explain(step recovery.Step, entry record.ReclaimStep) string {
 	store := "a store"
-	if storeName != "" {
-		store = "store " + storeName
+	if entry.Store != "" {
+		store = "store " + entry.Store
 	}
 	var text string
 	switch step.Cost {
@@ -78,7 +99,20 @@ func (r Request) explain(step recovery.Step, storeName string) string {
 	case recovery.CostDeleteUnsaved:
 		text = "Delete the log that waits for a copy, but that neither a recovery nor the recovery window needs."
 	case recovery.CostWindow:
-		text = fmt.Sprintf("The edit below shortens the recovery window from %s to %s.", humanize.Duration(r.Rule.RecoveryWindow), humanize.Duration(step.Rule.RecoveryWindow))
+		text = "Give up the oldest backups of the recovery window, and remove their log."
+		if entry.GivesUpAll || step.Rule.RecoveryWindow == 0 {
+			text = "Give up all backups of the recovery window, and remove their log."
+		}
+		if entry.GivesUpAll && step.HasImages {
+			text += " New media images free more log. Keep the order of the commands, because a give-up releases only the log before the recovery points of its time."
+		}
+		if entry.GivesUpAll && entry.AppliesFirst && !r.IsTranscript {
+			text += " If the first apply records media images itself, do not record them again."
+		}
+	}
+	if r.LacksWindow {
+		text += fmt.Sprintf(" No policy sets recovery_window for %s, and no log is removed until one does. So the edit sets it to %s, which suits a weekly backup. Older backups need a note.",
+			r.Task.Target.Name, humanize.Duration(r.StatedWindow))
 	}
 	if len(step.Copies) > 0 {
 		text += " Log in a store needs room on the disk again before a backup can be rolled forward. The copies stay until they are pruned."
@@ -97,11 +131,19 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 	switch window := step.Rule.RecoveryWindow; {
 	case window == 0:
 		text = "Without a recovery window, this gives up every backup that has no note. " + fmt.Sprintf(note, r.Task.Target.Name)
+	case step.Cost == recovery.CostWindow && step.GiveUpBefore.IsZero():
+		text = "This gives up every backup that has no note: they can never be rolled forward. Take a new backup as soon as the apply has ended. " +
+			fmt.Sprintf(note, r.Task.Target.Name)
 	case usableSince.IsZero():
 		text = "mqhk cannot say which backups can be rolled forward; see the findings."
-	case window < r.Rule.RecoveryWindow:
-		text = fmt.Sprintf("This gives up the backups that were started before %s and have no note: they can never be rolled forward. "+
-			"Later backups remain usable until they are %s old.", usableSince.Format(layout), humanize.Duration(window))
+	case step.Cost == recovery.CostWindow:
+		text = fmt.Sprintf("This gives up the backups that were started before %s and have no note: they can never be rolled forward. ", usableSince.Format(layout))
+		if window > r.StatedWindow { // a promise covers only some of them
+			text += "Later backups remain usable for as long as before."
+		} else {
+			text += fmt.Sprintf("Later backups remain usable until they are %s old.", humanize.Duration(window))
+		}
+		text += " If you have no later backup, take one as soon as the apply has ended."
 	default:
 		text = fmt.Sprintf("This gives up no backup of the recovery window: those started after %s remain usable.", usableSince.Format(layout))
 	}
@@ -173,12 +215,10 @@ func (r Request) stagingObstacle(step recovery.Step) string {
 // otherTaskObstacles names the policies that would keep segments of a step, even after its edit.
 func (r Request) otherTaskObstacles(step recovery.Step) []string {
 	snap := r.Snapshot
-	if step.HasImages {
-		snap.Inventories = r.afterImages()
-	}
+	snap.Inventories = step.Inventories
 	var obstacles []string
 	for _, c := range r.Task.Constraints[1:] { // the first is the task's own
-		if c.IsWindowOnly || snap.Inventories[0].Remover != recovery.ByHousekeeper { // the step shortens that window, or deletes nothing
+		if c.IsWindowOnly || snap.Inventories[0].Remover != recovery.ByHousekeeper { // the step obeys that window, or deletes nothing
 			continue
 		}
 		c.Rule = c.Rule.RelaxedTo(step.Rule)
@@ -199,6 +239,9 @@ func (r Request) addEdit(entry *record.ReclaimStep, step recovery.Step) {
 	edits := editsBetween(r.Rule, step)
 	if step.UsesStore && entry.Store != "" {
 		edits = slices.Insert(edits, 0, finding.Set("store", entry.Store))
+	}
+	if r.LacksWindow {
+		edits = append(edits, finding.Set(recovery.SettingWindow, r.StatedWindow))
 	}
 	isBundled := r.PolicyFile == ""
 	if !r.IsTranscript && (r.IsInModePlan || isBundled && len(edits) > 0) {
@@ -245,10 +288,68 @@ func (r Request) describeAfterwards(step recovery.Step, plan editor.Plan) string
 	if step.UsesStore && len(step.Copies) > 0 {
 		sentences = append(sentences, "The store stays, because recoveries now need its copies. `mqhk policy validate` says whether it is pruned.")
 	}
+	if r.LacksWindow {
+		sentences = append(sentences, "The line with recovery_window stays.")
+	}
 	if len(sentences) == 0 {
-		return "There is nothing to set back."
+		sentences = append(sentences, "There is nothing to set back.")
+	}
+	if outlook := r.describeOutlook(step); outlook != "" {
+		sentences = append(sentences, outlook)
 	}
 	return strings.Join(sentences, " ")
+}
+
+// describeOutlook warns if the disk will fill again after a step that states a window or gives up backups,
+// because it is too small for the stated window. Otherwise it returns "".
+func (r Request) describeOutlook(step recovery.Step) string {
+	const remedies = "enlarge the disk, move the log to a store, or shorten the recovery window, which applies only to later backups. " +
+		"See docs/disk-full.md#if-the-recovery-window-does-not-fit."
+	inventory := r.Snapshot.Inventories[0]
+	isInStore := step.Rule.ArchivesWindow() && (step.UsesStore || !r.cannotArchive()) || inventory.Remover != recovery.ByHousekeeper
+	if step.Cost != recovery.CostWindow && !r.LacksWindow || r.StatedWindow == 0 || isInStore {
+		return ""
+	}
+	window := humanize.Duration(r.StatedWindow)
+	kept := r.StatedWindow + 2*day // its log begins at the run before it, and goes at the run after it
+	perDay, isKnown := logPerDay(inventory)
+	if !isKnown || r.Plan.Space == nil || r.Plan.Space.Disk.Size == 0 {
+		return fmt.Sprintf("A recovery window of %s needs room for %s of log. If the disk is too small for that, it will fill again. Then %s",
+			window, humanize.Duration(kept), remedies)
+	}
+	room := r.Plan.Space.Disk.Free
+	for s := range r.Snapshot.Present() {
+		room += s.Bytes
+	}
+	needed := int64(perDay * kept.Hours() / 24)
+	if needed <= room {
+		return ""
+	}
+	return fmt.Sprintf("The disk cannot hold the recovery window of %s in the long run, so it will fill again: that takes about %s, and the log has room for %s. To prevent that, %s",
+		window, humanize.BytesUp(needed), humanize.Bytes(room), remedies)
+}
+
+const day = 24 * time.Hour
+
+// logPerDay estimates the bytes of log a day, from the oldest backup point whose log is on the disk. That
+// log begins at a recovery point, so the result is rather too high. It returns false if the point is less
+// than a day old.
+func logPerDay(inv recovery.Inventory) (float64, bool) {
+	for _, point := range inv.Backups.Past {
+		i := slices.IndexFunc(inv.Segments, func(s recovery.Segment) bool { return s.To >= point.From })
+		if point.From == 0 || i < 0 || inv.Segments[i].State == recovery.Absent {
+			continue
+		}
+		var bytes int64
+		for _, s := range inv.Segments[i:] {
+			if s.State != recovery.Empty && s.State != recovery.Reuse {
+				bytes += s.Bytes
+			}
+		}
+		age := inv.Backups.Now.Sub(point.At)
+		return float64(bytes) / max(age, day).Hours() * 24, age >= day
+	}
+	return 0, false
 }
 
 // editsBetween returns the edits that relax a rule to that of a step.
@@ -275,8 +376,6 @@ func editsBetween(from recovery.RetentionRule, step recovery.Step) []finding.Edi
 // whenToUndo returns the [finding.Edit.Until] of an edit that relaxes a setting.
 func whenToUndo(s recovery.Setting) string {
 	switch s.Name {
-	case recovery.SettingWindow:
-		return "When you have taken a new backup, and the disk has room for the longer window"
 	case recovery.SettingUnsaved:
 		return "When the log can be copied again"
 	case recovery.SettingStrategy:
