@@ -63,7 +63,10 @@ func addNextCommands(d *document, o overview, options Options) {
 		})
 	})
 	needsFirstRun := slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return t.NeedsFirstRun && t.HasWork() })
-	withoutWindow, missing, lacksWindow := firstShownWithoutWindow(rec.Targets)
+	isForScript := len(rec.Run.Transcripts) > 0
+	needsWindow := slices.ContainsFunc(rec.Targets, func(t record.Target) bool {
+		return isShownWithoutWindow(t) && (isForScript || wouldApply(t) && !needsFirstRun)
+	})
 	switch {
 	case inv.Command == "history":
 	case isFirstRun(rec) && inv.SavedPlan == "" && !isCritical(worst.result):
@@ -80,14 +83,9 @@ func addNextCommands(d *document, o overview, options Options) {
 			inv.Policies = names[:1]
 			suggest("choose one policy", inv.selection("plan", inv.Targets)...)
 		}
-	case lacksWindow && (len(rec.Run.Transcripts) > 0 || wouldApply(withoutWindow)):
-		// Neither an apply nor a script would delete what this dry run shows.
-		d.addParagraph(plain(fmt.Sprintf("No log of %s is deleted until a policy sets recovery_window.", withoutWindow.Name)))
-		sentences, instructions := missing.SplitRemedy()
-		d.addParagraph(plain(sentences))
-		d.addInstructions(instructions)
-		suggest("after that edit", inv.selection("plan", inv.Targets)...)
-	case len(rec.Run.Transcripts) > 0:
+	case needsWindow: // neither an apply nor a script would delete what this dry run shows
+		d.addParagraph(plain("Next, set recovery_window in a policy; see docs/guides/backups.md#set-the-recovery-window."))
+	case isForScript:
 		if slices.ContainsFunc(rec.Targets, hasScript) {
 			suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)
 		}
@@ -116,17 +114,10 @@ func firstInModePlan(targets []target) (record.Target, bool) {
 	return record.Target{}, false
 }
 
-// firstShownWithoutWindow returns a task that shows what a recovery window of "0s" would delete, although its
-// target has no window, and the finding that says so.
-func firstShownWithoutWindow(plans []record.Target) (record.Target, finding.Finding, bool) {
-	for _, plan := range plans {
-		for _, f := range plan.Findings {
-			if f.Code == finding.WindowMissing && !f.BlocksDeletion && plan.HasWork() {
-				return plan, f, true
-			}
-		}
-	}
-	return record.Target{}, finding.Finding{}, false
+// isShownWithoutWindow reports whether a task shows what a recovery window of "0s" would delete, although its
+// target has no window.
+func isShownWithoutWindow(t record.Target) bool {
+	return t.HasWork() && slices.ContainsFunc(t.Findings, func(f finding.Finding) bool { return f.Code == finding.WindowMissing && !f.BlocksDeletion })
 }
 
 func isInModeApply(t record.Target) bool { return t.Mode == "apply" }
