@@ -47,6 +47,8 @@ func ibmiLayout(replies string) []string {
 		switch fields := strings.Split(line, ","); {
 		case strings.HasPrefix(line, ">>> "):
 			columns = nil
+		case strings.HasPrefix(previous, ">>> HISTORY"): // the agent's own records
+			continue
 		case strings.HasPrefix(previous, ">>> SQL"):
 			columns = fields
 		case strings.HasSuffix(previous, " BASE64"):
