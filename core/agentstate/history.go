@@ -162,7 +162,9 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 		point.Promised = len(h.Past) > 0 && h.Past[len(h.Past)-1].Promised
 		h.Past = append(h.Past, point)
 	case ReleasedElsewhereKind:
-		h.ReleasedElsewhere = o.At
+		if o.At.After(h.ReleasedElsewhere) {
+			h.ReleasedElsewhere = o.At
+		}
 	case PromiseKind:
 		seconds, _ := strconv.ParseInt(o.Position, 10, 64) // a window of 0 binds nothing
 		h.Promises = append(h.Promises, recovery.Promise{Seconds: seconds, At: o.At, IsEnded: o.Segment == promiseEnded, IsGivenUp: o.Lineage == promiseGivenUp})
@@ -223,9 +225,12 @@ func DecodeHistory(body []byte) iter.Seq2[Observation, error] {
 	}
 }
 
-// WithBackupPoints returns a HISTORY response with the rows of a response to [BackupPointsQuery]. If
-// history has backup points of its own, only the promises and give-ups are added. If either is invalid,
-// nothing is.
+// WithBackupPoints returns the HISTORY response of a transcript with the rows of the ledger's response to
+// [BackupPointsQuery]. If history has backup points of its own, only the promises and give-ups are added. If
+// either is invalid, nothing is.
+//
+// Only the give-ups of the ledger release log, because one in a transcript may have been taken back since.
+// That one merely explains why log is gone.
 func WithBackupPoints(history, points []byte) []byte {
 	var added, rows []Observation
 	for row, problem := range DecodeHistory(points) {
@@ -234,16 +239,23 @@ func WithBackupPoints(history, points []byte) []byte {
 		}
 		added = append(added, row)
 	}
-	if len(added) == 0 {
-		return history
-	}
 	hasPoints := false
+	hasGiveUps := false
 	for row, problem := range DecodeHistory(history) {
-		if problem != nil {
+		switch {
+		case problem != nil:
 			return history
+		case row.Kind == GiveUpPointKind:
+			row = Observation{At: row.At, Kind: ReleasedElsewhereKind}
+			hasGiveUps = true
+		case row.Kind == PromiseKind:
+			row.Lineage = ""
 		}
 		hasPoints = hasPoints || row.isBackupPoint()
 		rows = append(rows, row)
+	}
+	if len(added) == 0 && !hasGiveUps {
+		return history
 	}
 	if hasPoints {
 		for _, o := range added {
