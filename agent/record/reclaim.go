@@ -43,8 +43,10 @@ type ReclaimStep struct {
 	Explanation string `json:"explanation"`        // what the step does, in sentences
 	GivesUp     string `json:"gives_up,omitempty"` // what is lost by it, in sentences
 	// UsableSince is the time after which a backup must have been started to be rolled forward after
-	// the step. It is empty if no recovery window then protects any existing backup.
-	UsableSince       string `json:"usable_since,omitempty"`
+	// the step. It is empty if no recovery window then protects any existing backup, or if that is unknown.
+	UsableSince string `json:"usable_since,omitempty"`
+	// KeepsBackups is set if the step gives up no backup of a recovery window.
+	KeepsBackups      bool   `json:"keeps_backups,omitempty"`
 	First             string `json:"first"`               // oldest segment
 	Last              string `json:"last"`                // newest segment
 	Segments          int    `json:"segments"`            // how many it frees beyond the steps on which it builds

@@ -95,10 +95,13 @@ func describeEnough(step record.ReclaimStep, goal int64) string {
 
 func describeUsable(step record.ReclaimStep) string {
 	since, err := time.Parse(time.RFC3339, step.UsableSince)
-	if err != nil {
-		return "only those with a note"
+	switch {
+	case err == nil:
+		return "started after " + since.Format("2006-01-02 15:04 UTC")
+	case step.KeepsBackups:
+		return "the same as now"
 	}
-	return "started after " + since.Format("2006-01-02 15:04 UTC")
+	return "only those with a note"
 }
 
 // addOption says what one step gives up, how to take it, and what to do afterwards.

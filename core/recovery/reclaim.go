@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"slices"
+	"sort"
 	"time"
 
 	"github.com/mqhk/mqhk/core/finding"
@@ -240,11 +241,11 @@ func (p reclaimPlanner) giveUp(path reclaimPath) reclaimPath {
 			best = candidate
 		}
 	}
-	for _, before := range giveUpTimes(path.beforeImages) {
-		if best.total() >= p.goal {
-			return best
-		}
-		consider(p.withGiveUp(path, before))
+	if times := giveUpTimes(path.beforeImages); len(times) > 0 {
+		enough := min(p.goal, p.withGiveUp(path, times[len(times)-1]).total())
+		// A later give-up frees all that an earlier one does.
+		earliest := sort.Search(len(times)-1, func(i int) bool { return p.withGiveUp(path, times[i]).total() >= enough })
+		consider(p.withGiveUp(path, times[earliest]))
 	}
 	now := p.withGiveUp(path, time.Time{})
 	consider(now)

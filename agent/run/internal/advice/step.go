@@ -47,6 +47,7 @@ func (r Request) describeStep(ctx context.Context, step recovery.Step) record.Re
 		usableSince = usableSince.Add(time.Minute - 1).UTC().Truncate(time.Minute) // an earlier time would promise too much
 		entry.UsableSince = usableSince.Format(time.RFC3339)
 	}
+	entry.KeepsBackups = step.Rule.RecoveryWindow > 0 && step.Cost != recovery.CostWindow
 	entry.Explanation = r.explain(step, entry)
 	entry.GivesUp = r.describeLoss(step, usableSince)
 	r.addEdit(&entry, step)
@@ -130,12 +131,14 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 	var text string
 	switch window := step.Rule.RecoveryWindow; {
 	case window == 0:
-		text = "Without a recovery window, this gives up every backup that has no note. " + fmt.Sprintf(note, r.Task.Target.Name)
+		text = "No recovery window keeps the log of a backup, so this gives up every backup that has no note. " + fmt.Sprintf(note, r.Task.Target.Name)
 	case step.Cost == recovery.CostWindow && step.GiveUpBefore.IsZero():
 		text = "This gives up every backup that has no note: they can never be rolled forward. Take a new backup as soon as the apply has ended. " +
 			fmt.Sprintf(note, r.Task.Target.Name)
+	case usableSince.IsZero() && step.Cost != recovery.CostWindow:
+		text = "This gives up no backup of the recovery window, but mqhk cannot say which of them can be rolled forward; see the findings."
 	case usableSince.IsZero():
-		text = "mqhk cannot say which backups can be rolled forward; see the findings."
+		text = "This gives up the backups from before the time in the command, unless they have a note. mqhk cannot say which later ones can be rolled forward; see the findings."
 	case step.Cost == recovery.CostWindow:
 		text = fmt.Sprintf("This gives up the backups that were started before %s and have no note: they can never be rolled forward. ", usableSince.Format(layout))
 		if window > r.StatedWindow { // a promise covers only some of them
@@ -306,7 +309,7 @@ func (r Request) describeOutlook(step recovery.Step) string {
 	const remedies = "enlarge the disk, move the log to a store, or shorten the recovery window, which applies only to later backups. " +
 		"See docs/disk-full.md#if-the-recovery-window-does-not-fit."
 	inventory := r.Snapshot.Inventories[0]
-	isInStore := step.Rule.ArchivesWindow() && (step.UsesStore || !r.cannotArchive()) || inventory.Remover != recovery.ByHousekeeper
+	isInStore := r.Rule.ArchivesWindow() || step.Rule.ArchivesWindow() && step.UsesStore || inventory.Remover != recovery.ByHousekeeper
 	if step.Cost != recovery.CostWindow && !r.LacksWindow || r.StatedWindow == 0 || isInStore {
 		return ""
 	}
