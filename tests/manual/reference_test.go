@@ -140,7 +140,7 @@ func describeEdit(t *testing.T, entry finding.Entry) string {
 	}
 	text := fmt.Sprintf("Set `%s` to `%s`, for this target only.", edit.Setting, edit.Value)
 	if edit.Until != "" {
-		text += " " + markdownText(edit.Until) + ", set the earlier value back."
+		text += " " + markdownText(edit.Until) + ", undo the edit as mqhk prints it."
 	}
 	return text
 }
