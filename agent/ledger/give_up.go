@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -84,12 +85,41 @@ func passedBy(giveUps []Note) (passes []recovery.Promise) {
 	return passes
 }
 
+// ErrGiveUpTakenBack means that a run has planned with a give-up that an operator has ended since.
+var ErrGiveUpTakenBack = errors.New("a give-up was taken back while the run was planning, so it has deleted nothing; run it again")
+
+// checkNotTakenBack returns [ErrGiveUpTakenBack] unless the state or the notes still release all that seen does.
+func checkNotTakenBack(seen recovery.GiveUp, state WindowState, notes []Note) error {
+	remaining := []recovery.GiveUp{state.GivenUp}
+	for _, n := range notes {
+		remaining = append(remaining, n.GiveUp.GiveUp)
+	}
+	for manager, point := range seen.Points {
+		if !slices.ContainsFunc(remaining, func(g recovery.GiveUp) bool { return !g.Points[manager].At.Before(point.At) }) {
+			return ErrGiveUpTakenBack
+		}
+	}
+	for _, p := range seen.Passes {
+		if !slices.ContainsFunc(remaining, func(g recovery.GiveUp) bool { return p.IsPassedBy(g.Passes) }) {
+			return ErrGiveUpTakenBack
+		}
+	}
+	return nil
+}
+
 // CompleteGiveUps ends the give-up notes of a target, and keeps their effect for good. A prune calls it before
-// it deletes copies. For an apply, see [Renewal].
-func (l *Ledger) CompleteGiveUps(ctx context.Context, target, run, by string) error {
+// it deletes copies, with the give-up by which it has planned. For an apply, see [Renewal].
+func (l *Ledger) CompleteGiveUps(ctx context.Context, target string, seen recovery.GiveUp, run, by string) error {
 	err := l.update(ctx, "acting on the give-ups of "+target, func(w *writeTx) error {
 		notes, err := listedGiveUps(w.ctx, w.tx, target)
 		if err != nil {
+			return err
+		}
+		state, err := readWindowState(w.ctx, w.tx, target)
+		if err != nil {
+			return err
+		}
+		if err := checkNotTakenBack(seen, state, notes); err != nil {
 			return err
 		}
 		return w.completeGiveUps(notes, run, by)
@@ -122,7 +152,7 @@ func (w *writeTx) completeGiveUps(notes []Note, run, by string) error {
 			return err
 		}
 		for _, n := range entries {
-			if _, err := w.updateWindowState(n.Target, func(s *WindowState) { s.add(n.GiveUp.GiveUp) }); err != nil {
+			if _, err := w.updateWindowState(n.Target, func(s *WindowState) { s.add(n.GiveUp.GiveUp, n.At) }); err != nil {
 				return err
 			}
 		}
@@ -130,16 +160,17 @@ func (w *writeTx) completeGiveUps(notes []Note, run, by string) error {
 	return nil
 }
 
-// add makes a give-up final.
-func (s *WindowState) add(g recovery.GiveUp) {
+// add makes a give-up final that was noted at a time. It replaces an earlier one that a wrong clock has dated
+// after that time.
+func (s *WindowState) add(g recovery.GiveUp, noted time.Time) {
 	s.Promises = withoutPassed(s.Promises, g.Passes)
 	s.GivenUp.Passes = recovery.LatestPromises(slices.Concat(s.GivenUp.Passes, g.Passes))
-	if g.Before.After(s.GivenUp.Before) {
+	if g.Before.After(s.GivenUp.Before) || s.GivenUp.Before.After(noted) {
 		s.GivenUp.Before = g.Before
 	}
 	points := maps.Clone(g.Points)
 	for manager, earlier := range s.GivenUp.Points {
-		if earlier.At.After(points[manager].At) {
+		if point, ok := points[manager]; !ok || earlier.At.After(point.At) && !earlier.At.After(noted) {
 			points[manager] = earlier
 		}
 	}

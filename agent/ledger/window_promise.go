@@ -98,6 +98,9 @@ func (l *Ledger) promiseHistory(ctx context.Context, target string, sidecar Side
 	}
 	promises := own.Promises
 	for _, p := range sidecar.Promises {
+		if !p.IsEnded && sidecar.GivenUpBefore.After(p.At) { // it has outlived that give-up, and covers the later backups
+			p.At = sidecar.GivenUpBefore
+		}
 		if p.At.After(now) && !now.IsZero() {
 			p.At = now
 		}
@@ -160,6 +163,8 @@ type Renewal struct {
 	Targets []string
 	// Seen are the promises that the apply has read, including those of the sidecar.
 	Seen []recovery.Promise
+	// SeenGiveUp is the give-up by which the apply has planned its deletions, if any.
+	SeenGiveUp recovery.GiveUp
 	// Renew returns the promises as the apply leaves them; see [recovery.RenewPromises].
 	Renew func([]recovery.Promise) []recovery.Promise
 	// ActsOnGiveUps ends the target's give-up notes, and keeps their effect for good.
@@ -179,6 +184,9 @@ func (l *Ledger) RenewPromises(ctx context.Context, r Renewal) (WindowState, err
 		}
 		stored, err := readWindowState(w.ctx, w.tx, target)
 		if err != nil {
+			return err
+		}
+		if err := checkNotTakenBack(r.SeenGiveUp, stored, notes); err != nil {
 			return err
 		}
 		promises := slices.Concat(stored.Promises, r.Seen)

@@ -319,7 +319,7 @@ func (t *lockedTask) makeFinalPlan(ctx context.Context) {
 		r.Log.Warn("cannot observe the result of the actions", "target", j.target.Name, "task", j.name(), "err", err)
 		return
 	}
-	j = j.keeping(proposed.cutoff)
+	j = j.withCutoff(proposed.cutoff)
 	res.facts.FinalPlan = new(r.newRound(ctx, j, proposed, j.check(proposed, t.shared)))
 	res.noteKeptLog(proposed.Plan)
 	if space := proposed.Plan.Space; space != nil && res.facts.EndsWithCommand() {

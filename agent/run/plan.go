@@ -34,7 +34,7 @@ type proposal struct {
 
 	storeRoomFindings []finding.Finding // say that the copies of the plan do not fit in the store
 
-	cutoff           recovery.Cutoff      // by which the plan was made; see [job.keeping]
+	cutoff           recovery.Cutoff      // by which the plan was made; see [job.withCutoff]
 	inventories      []recovery.Inventory // as observed, even if the guard must not use them
 	isWindows        bool
 	snapshotFindings []finding.Finding
@@ -53,7 +53,7 @@ func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p pro
 		if err != nil {
 			return err
 		}
-		j = j.keeping(p.cutoff)
+		j = j.withCutoff(p.cutoff)
 		if snap != nil {
 			p, err = r.observeLog(ctx, j, p, *snap, cache, shared)
 		}
@@ -89,7 +89,7 @@ func (r *runner) planWithPromises(ctx context.Context, j job, cache *querycache.
 		return proposal{}, nil, err
 	}
 	cutoff := recovery.CutoffOf(snap.Inventories, j.statedWindow)
-	if bound := j.keeping(cutoff); bound.window() > j.window() {
+	if bound := j.withCutoff(cutoff); bound.window() > j.window() {
 		p, err = r.planJob(ctx, bound, cache)
 	}
 	p.cutoff = cutoff

@@ -50,7 +50,7 @@ func (r *runner) planTask(ctx context.Context, res *result, shared *targetState,
 		return err
 	}
 
-	j = j.keeping(proposed.cutoff)
+	j = j.withCutoff(proposed.cutoff)
 
 	// Guard: a pure function decides what may be performed.
 	checked := j.check(proposed, shared).Block(firstRun...)
@@ -119,7 +119,7 @@ func (t *lockedTask) performRounds(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		j = j.keeping(proposed.cutoff)
+		j = j.withCutoff(proposed.cutoff)
 		round := t.runner.newRound(ctx, j, proposed, checked)
 		if err := interruption(ctx); err != nil {
 			return err
@@ -166,7 +166,7 @@ func (t *lockedTask) planRound(ctx context.Context, j job) (proposal, guard.Resu
 		if err != nil {
 			return proposal{}, guard.Result{}, err
 		}
-		checked := j.keeping(proposed.cutoff).check(proposed, t.shared).Block(t.runner.configFindings(j)...)
+		checked := j.withCutoff(proposed.cutoff).check(proposed, t.shared).Block(t.runner.configFindings(j)...)
 		if !t.needsTurn(checked) {
 			return proposed, checked, nil
 		}

@@ -18,10 +18,10 @@ import (
 // is probably a mistyped window.
 const maxUsualPromise = 60 * 24 * time.Hour
 
-// keeping returns the job as it is bound by the promise of a cutoff, if that has one. A task that cleans a
+// withCutoff returns the job as it is bound by the promise of a cutoff, if that has one. A task that cleans a
 // disk takes the promised window as its own, so that its plugin moves that log to a store, and forecasts
 // the disk with it. On z/OS, a window also changes what notes keep, so the promise is a separate constraint.
-func (j job) keeping(cutoff recovery.Cutoff) job {
+func (j job) withCutoff(cutoff recovery.Cutoff) job {
 	if !cutoff.IsPromised() || cutoff.Window <= j.keptWindow() {
 		return j
 	}
@@ -76,19 +76,24 @@ func (r *runner) recordPromiseOfScripts(ctx context.Context, j job, p proposal, 
 	return err
 }
 
-// promisedWindow returns the stated window, or 0 if the round has reported that the system removes its log
-// too early. The shorter window that the remedy offers must then apply at once.
+// promisedWindow returns the stated window, or as much of it as the system keeps if the round has reported
+// that it removes its log too early. The shorter window that the remedy offers then applies at once.
 func promisedWindow(stated time.Duration, j job, inventories []recovery.Inventory, round account.Round) time.Duration {
-	isAtRisk := slices.ContainsFunc(round.Findings, finding.Finding.IsWindowAtRisk) && j.window() >= stated
-	if isAtRisk || !slices.ContainsFunc(inventories, recovery.Inventory.NeedsWindow) {
+	if !slices.ContainsFunc(inventories, recovery.Inventory.NeedsWindow) {
 		return 0
 	}
-	return stated
+	promised := stated
+	for _, f := range round.Findings {
+		if f.IsWindowAtRisk() && j.window() >= stated {
+			promised = min(promised, f.CoveredWindow())
+		}
+	}
+	return promised
 }
 
 // renewPromises records a promise. A give-up can be taken back until mqhk removes log, or its log is gone.
 func (r *runner) renewPromises(ctx context.Context, j job, inventories []recovery.Inventory, window time.Duration, now time.Time, removes bool) (ledger.WindowState, error) {
-	return r.Ledger.RenewPromises(context.WithoutCancel(ctx), ledger.Renewal{
+	renewal := ledger.Renewal{
 		Targets: r.targetsWithLog(j.target),
 		Seen:    inventories[0].Backups.Promises,
 		Renew: func(promises []recovery.Promise) []recovery.Promise {
@@ -97,12 +102,16 @@ func (r *runner) renewPromises(ctx context.Context, j job, inventories []recover
 		ActsOnGiveUps: removes || !slices.ContainsFunc(inventories, recovery.Inventory.HasGivenUpLog),
 		Run:           r.ID,
 		By:            r.Owner(),
-	})
+	}
+	if removes {
+		renewal.SeenGiveUp = recovery.GiveUpOf(inventories)
+	}
+	return r.Ledger.RenewPromises(context.WithoutCancel(ctx), renewal)
 }
 
 // promiseRecord describes the promise that binds the job, or returns nil.
 func (r *runner) promiseRecord(ctx context.Context, j job, p proposal) *record.Promise {
-	if !p.cutoff.IsPromised() {
+	if !p.cutoff.IsPromised() || j.target.LacksWindow { // without a window, a give-up would free nothing
 		return nil
 	}
 	history := p.Snapshot.Inventories[0].Backups
@@ -129,20 +138,21 @@ func promiseEnd(p proposal) time.Time {
 
 // promiseFindings returns a warning if a promise binds for unusually long.
 func (r *runner) promiseFindings(ctx context.Context, j job, p proposal) []finding.Finding {
-	if !p.cutoff.IsPromised() || !j.task.UsesStrategy() {
+	if !p.cutoff.IsPromised() || j.target.LacksWindow || !j.task.UsesStrategy() {
 		return nil
 	}
 	now := p.Snapshot.Inventories[0].Backups.Now
 	if !p.cutoff.Until.After(now.Add(j.statedWindow).Add(maxUsualPromise)) {
 		return nil
 	}
-	end := promiseEnd(p)
-	before := recovery.FormatGiveUpTime(end)
-	if !end.Before(now) { // only that ends a promise which no apply has ended yet, or which a wrong clock has dated
-		before = "now"
-	}
 	f := finding.ForTarget(j.target.Name, finding.EarlierWindowBinds, "the recovery window is now %s, but the earlier window of %s keeps the log until %s",
 		humanize.Duration(j.statedWindow), humanize.Duration(p.cutoff.Window), formatRoundedUp(p.cutoff.Until))
-	return []finding.Finding{f.WithRemedy("If the earlier window was a mistake, run `%s`, and then take a new backup at once, unless you have one from after that time. "+
-		"The command gives up every earlier backup that has no note. See docs/guides/backups.md#shorten-the-window.", r.giveUpCommand(ctx, j, before))}
+	before := recovery.FormatGiveUpTime(promiseEnd(p))
+	when := "wait until you have a good backup that was started after " + before + ", and then run"
+	if !promiseEnd(p).Before(now) { // only "now" ends a promise which no apply has ended yet, or which a wrong clock has dated
+		before = "now"
+		when = "wait until just before your next backup, and then run"
+	}
+	return []finding.Finding{f.WithRemedy("If the earlier window was a mistake, %s `%s`. "+
+		"The command gives up every earlier backup that has no note. See docs/guides/backups.md#shorten-the-window.", when, r.giveUpCommand(ctx, j, before))}
 }

@@ -78,7 +78,9 @@ func (s *Service) GiveUp(ctx context.Context, request GiveUpRequest) (Receipt, e
 		}
 		giveUp := resolved[candidates[i]]
 		giveUp.note.GiveUp.Targets = append(giveUp.note.GiveUp.Targets, name)
-		receipt.UsableSince[name] = giveUp.usableSince
+		if !giveUp.usableSince.IsZero() {
+			receipt.UsableSince[name] = giveUp.usableSince
+		}
 		if i == 0 {
 			notes = append(notes, giveUp.note)
 		}
@@ -190,13 +192,7 @@ func (s *Session) resolveGiveUp(ctx context.Context, before time.Time) (resolved
 
 	note := ledger.Note{At: now, By: CurrentUser(), GiveUp: &ledger.GiveUpEntry{GiveUp: giveUp}}
 	note.Text = "backups from before " + giveUp.Before.UTC().Format(time.RFC3339)
-	after := giveUp.ApplyTo(inventories)
-	rule := recovery.RetentionRule{RecoveryWindow: recovery.CutoffOf(after, window).Window, HasStore: true}
-	usableSince := recovery.WindowOf(after, rule).UsableSince
 	for _, point := range giveUp.Points {
-		if point.At.After(usableSince) {
-			usableSince = point.At
-		}
 		switch {
 		case s.target.Platform != mq.ZOS:
 			note.Library = point.Library
@@ -205,7 +201,20 @@ func (s *Session) resolveGiveUp(ctx context.Context, before time.Time) (resolved
 			note.Position = point.Position
 		}
 	}
-	return resolvedGiveUp{note, usableSince}, nil
+	if s.target.LacksWindow { // all later log stays
+		window = recovery.AdvisedWindow
+	}
+	return resolvedGiveUp{note, usableAfter(giveUp.ApplyTo(inventories), window)}, nil
+}
+
+// usableAfter returns the time after which a backup must have been started to stay usable under the stated
+// window. It returns the zero time if that window protects no backup, or if mqhk cannot tell.
+func usableAfter(inventories []recovery.Inventory, window time.Duration) time.Time {
+	if window == 0 {
+		return time.Time{}
+	}
+	cutoff := recovery.CutoffOf(inventories, window)
+	return recovery.WindowOf(inventories, recovery.RetentionRule{RecoveryWindow: cutoff.Window, HasStore: true}).UsableSince
 }
 
 // observeForGiveUp returns the inventories of the session's target, with their backup points.
@@ -216,7 +225,7 @@ func (s *Session) observeForGiveUp(ctx context.Context) ([]recovery.Inventory, e
 		return nil, ClassifyLedgerError(err)
 	}
 	if target.RecoveryWindow == 0 && target.Platform == mq.ZOS {
-		return nil, InvalidErrorf(`no recovery window keeps its log; end the notes of the backups instead, with "mqhk note end"`)
+		return nil, InvalidErrorf(`no recovery window keeps the log of %s; end the notes of the backups instead, with "mqhk note end"`, target.Name)
 	}
 	ctx, cancel := withRunTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()
@@ -227,9 +236,11 @@ func (s *Session) observeForGiveUp(ctx context.Context) ([]recovery.Inventory, e
 	case snap.IsStandby():
 		return nil, errStandby
 	case snap.Inventories[0].IsCircular():
-		return nil, InvalidErrorf("its log is circular, so mqhk keeps no log for backups")
+		return nil, InvalidErrorf("the log of %s is circular, so mqhk keeps no log for backups", target.Name)
 	case !snap.HasSegments():
 		return nil, fmt.Errorf("its log cannot be read: %s", snap.IncompleteReason())
+	case !slices.ContainsFunc(snap.Inventories, recovery.Inventory.NeedsWindow):
+		return nil, InvalidErrorf("%s removes its extents itself, so mqhk keeps no log for backups", target.Name)
 	}
 	return snap.Inventories, nil
 }

@@ -30,7 +30,7 @@ type Receipt struct {
 	Ledger   string        `json:"ledger"` // directory or database
 	Warnings []string      `json:"warnings,omitempty"`
 	// UsableSince has, for each target of a give-up, the time after which a backup must have been started
-	// to stay usable.
+	// to stay usable. It lacks a target whose recovery window is "0s", or for which mqhk cannot tell.
 	UsableSince map[string]time.Time `json:"usable_since,omitempty"`
 	// Unprotected says why the log that the entry needs can be lost although it was recorded.
 	Unprotected string `json:"unprotected,omitempty"`
@@ -368,7 +368,7 @@ func (s *Service) EndNote(ctx context.Context, source Source, target string, id 
 		onLog := slices.DeleteFunc(slices.Clone(before), func(n ledger.Note) bool { return slices.Contains(all.unproved, n.Target) })
 		selected := ledger.NotesToEnd(onLog, id, older, all.withLog()...)
 		if len(selected) == 0 {
-			return fmt.Errorf("in the ledger in %s: ending note %d of %s: %w", r.Ledger, id, target, ledger.ErrNoNote)
+			return fmt.Errorf("in the ledger in %s: ending note %d of %s: %w; it may have ended, as a give-up does when an apply acts on it", r.Ledger, id, target, ledger.ErrNoNote)
 		}
 		for _, n := range selected { // oldest first, so that the newer ones remain after an interruption
 			sameLog, err := l.SameLog(ctx, n.Target)

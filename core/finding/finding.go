@@ -124,6 +124,11 @@ const PageSets = "page sets"
 // IsWindowAtRisk reports whether f says that the system will not keep the log for a whole recovery window.
 func (f Finding) IsWindowAtRisk() bool { return f.Code == SegmentAtRisk && f.Object == RecoveryWindow }
 
+// CoveredWindow returns the longest recovery window that the system keeps, if [Finding.IsWindowAtRisk].
+func (f Finding) CoveredWindow() time.Duration {
+	return time.Duration(f.Measurement.Value) * time.Second
+}
+
 // IsBSDSForecast reports whether f warns that future structure backups will push needed archive
 // logs out of the BSDS. The forecast is computed from the size of the last backups. That size
 // varies, so one smaller backup does not show that the problem has ended.

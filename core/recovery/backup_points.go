@@ -3,6 +3,8 @@ package recovery
 import (
 	"slices"
 	"time"
+
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 // BackupPoint says where the log begins that a backup needs, if it was started after At. That is
@@ -184,7 +186,7 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 	}
 	inv.Backups = inv.Backups.withoutGiveUps() // they are stored apart, and may be taken back
 	points := inv.Backups.all()
-	window := inv.LongestWindowThatHolds(rules)
+	window := inv.longestWindowThatHolds(rules)
 	firstIn := func(window time.Duration) int {
 		if window == 0 {
 			return len(points)
@@ -212,8 +214,8 @@ func PointsToRecord(inv Inventory, rules []RetentionRule) ([]BackupPoint, bool) 
 	return withoutRedundantPoint(kept), true
 }
 
-// LongestWindowThatHolds returns the longest recovery window of the rules that this log can keep.
-func (inv Inventory) LongestWindowThatHolds(rules []RetentionRule) time.Duration {
+// longestWindowThatHolds returns the longest recovery window of the rules that this log can keep.
+func (inv Inventory) longestWindowThatHolds(rules []RetentionRule) time.Duration {
 	var window time.Duration
 	for _, rule := range rules {
 		if why, _, _ := inv.windowObstacle(rule); why == "" {
@@ -225,7 +227,7 @@ func (inv Inventory) LongestWindowThatHolds(rules []RetentionRule) time.Duration
 
 // CanRecordPoints reports whether the observation is sound enough to be recorded as a backup point.
 func (inv Inventory) CanRecordPoints() bool {
-	return inv.Backups.isPresentKnown() && !slices.ContainsFunc(inv.Findings, blocksDeletion)
+	return inv.Backups.isPresentKnown() && !slices.ContainsFunc(inv.Findings, finding.Finding.BlocksAllLog)
 }
 
 // withoutRedundantPoint removes the last point but one, if its neighbours are close together and

@@ -12,10 +12,8 @@ type Cutoff struct {
 	// Promise is set if an earlier, longer window still binds. It does so until Until.
 	Promise Promise
 	Until   time.Time
-	// Since is the start of Window, or the time of a give-up if that is later.
-	Since time.Time
-	// From is where the log of those backups begins. It is 0 if no run has recorded that, and
-	// [AfterLog] if Window is 0.
+	// From is where the log begins for the backups since the start of Window, or since a later give-up. It is 0
+	// if no run has recorded that, and [AfterLog] if Window is 0.
 	From Position
 
 	first   int // index of the backup point that From belongs to
@@ -53,7 +51,7 @@ func (h BackupHistory) Cutoff(window time.Duration) Cutoff {
 
 // cutoffAt returns the cutoff for the window that binds.
 func (h BackupHistory) cutoffAt(window time.Duration) Cutoff {
-	c := Cutoff{Window: window, Since: h.Now.Add(-window), From: AfterLog}
+	c := Cutoff{Window: window, From: AfterLog}
 	if window <= 0 {
 		return c
 	}
@@ -61,7 +59,6 @@ func (h BackupHistory) cutoffAt(window time.Duration) Cutoff {
 	if giveUp, ok := h.lastGiveUp(); ok && giveUp >= c.first {
 		c.first = giveUp
 		c.isKnown = true
-		c.Since = later(c.Since, h.Past[giveUp].At)
 	}
 	if !c.isKnown {
 		c.From = 0

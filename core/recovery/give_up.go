@@ -43,7 +43,10 @@ func NewGiveUp(inventories []Inventory, before time.Time, window time.Duration) 
 			earliest = history.Past[0].At
 		}
 		for _, p := range history.Promises {
-			if before.IsZero() && p.Window() > window || p.IsEnded && !p.At.After(before) {
+			// A promise is passed if all its backups are given up. The next apply would end a longer one anyway.
+			isEndedByNow := before.IsZero() && p.Window() > window
+			isEndedBefore := p.IsEnded && !p.At.After(before)
+			if isEndedByNow || isEndedBefore {
 				p.At = later(p.At, giveUp.Before)
 				giveUp.Passes = append(giveUp.Passes, p)
 			}
@@ -90,6 +93,37 @@ func InsertGiveUp(points []BackupPoint, giveUp BackupPoint) []BackupPoint {
 	giveUp.IsGiveUp = true
 	giveUp.Promised = i > 0 && points[i-1].Promised
 	return slices.Insert(slices.Clone(points), i, giveUp)
+}
+
+// OrderGiveUps corrects the place of a give-up among the located points of a log, if a wrong clock has dated it
+// after now. By its time it would stay the newest point, and so keep all later log until that date.
+func OrderGiveUps(points []BackupPoint, now time.Time) []BackupPoint {
+	for i, p := range points {
+		if !p.IsGiveUp || !p.At.After(now) {
+			continue
+		}
+		points[i].Promised = false
+		for n := i; n > 0 && points[n-1].KeepFrom > points[n].KeepFrom; n-- {
+			points[n-1], points[n] = points[n], points[n-1]
+		}
+	}
+	return points
+}
+
+// GiveUpOf returns the newest give-up points of the inventories, and the promises that a give-up passes.
+func GiveUpOf(inventories []Inventory) GiveUp {
+	seen := GiveUp{Points: map[string]BackupPoint{}}
+	for _, inv := range inventories {
+		if i, ok := inv.Backups.lastGiveUp(); ok {
+			seen.Points[inv.QueueManager] = inv.Backups.Past[i]
+		}
+		for _, p := range inv.Backups.Promises {
+			if p.IsGivenUp {
+				seen.Passes = append(seen.Passes, p)
+			}
+		}
+	}
+	return seen
 }
 
 // lastGiveUp returns the index of the newest give-up among the past points. If there is none, it returns 0

@@ -51,7 +51,7 @@ func (h BackupHistory) ageOf(t time.Time) time.Duration {
 // gone, and the promise has run out by the clock or was given up there.
 func (inv Inventory) isVoid(p Promise) bool {
 	history := inv.Backups
-	mayBeGone := history.Now.Sub(p.At) >= p.Window() || !history.ReleasedElsewhere.Before(p.At)
+	mayBeGone := history.Now.Sub(p.At) >= p.Window() || history.ReleasedElsewhere.After(p.At)
 	if !mayBeGone || len(history.Past) == 0 || inv.MayHideSegments() {
 		return false
 	}
@@ -80,6 +80,7 @@ func RenewPromises(promises []Promise, inventories []Inventory, window time.Dura
 		case p.Seconds == renewed.Seconds && !p.IsEnded && !p.IsGivenUp && now.Sub(p.At).Abs() < pointResolution:
 			renewed.At = p.At // so that each round of an apply need not write it again
 		case p.Seconds <= renewed.Seconds || !slices.ContainsFunc(promiseKeepers(inventories), binds):
+			continue // the renewed promise covers it, or it has run out
 		case p.IsEnded || p.IsGivenUp:
 			kept = append(kept, p)
 		default:

@@ -68,8 +68,6 @@ func (inv Inventory) MayHideSegments() bool {
 	return len(inv.Segments) == 0 || slices.ContainsFunc(inv.Findings, finding.Finding.HidesSegments)
 }
 
-func blocksDeletion(f finding.Finding) bool { return f.BlocksAllLog() }
-
 // lastGap returns the index of the newest segment that can be read neither on the system nor in
 // a store, or -1.
 func (d *decider) lastGap() int {
@@ -211,7 +209,7 @@ func (inv Inventory) WindowLoss(window time.Duration) (finding.Finding, bool) {
 }
 
 // windowLoss returns the finding for the rule's window, or false. Its measurement is the age of the
-// oldest backup that is still usable, so that a shorter window can tell that it has lost nothing.
+// oldest backup that is still usable; see [finding.Finding.IsLossWithin].
 func (d *decider) windowLoss() (finding.Finding, bool) {
 	gap := d.lastGap()
 	point, isBroken := d.brokenPromise(gap)

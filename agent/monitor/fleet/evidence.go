@@ -138,7 +138,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 			validity = task.validity(t.At, minAge)
 		}
 		t.Expires = t.At.Add(validity)
-		t.KeptSince = f.keptSince(target.Name, t.Name)
+		t.KeptSince = f.keptSince(target.Name, t.Name, now)
 		e.Tasks = append(e.Tasks, t)
 
 		if task.warningPercent > 0 && (e.WarningPercent == 0 || task.warningPercent < e.WarningPercent) {

@@ -10,8 +10,11 @@ import (
 )
 
 // keptSince returns the value of [monitor.TaskEvidence.KeptSince] for a task.
-func (f *Fleet) keptSince(target, task string) time.Time {
+func (f *Fleet) keptSince(target, task string, now time.Time) time.Time {
 	since := f.givenUpSince[target]
+	if since.After(now) { // a clock was wrong
+		since = time.Time{}
+	}
 	runsByTask := f.runsByTask[target]
 	last := runsByTask[task]
 	if last == nil || last.last == nil {

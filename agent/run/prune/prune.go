@@ -48,6 +48,8 @@ type Options struct {
 	Policy string
 	// CheckConfig, if set, is called before the first mark or deletion. An error prevents all.
 	CheckConfig func() error
+
+	seenGiveUp recovery.GiveUp // by which the prune has decided
 }
 
 // ErrRangesUnknown means that no copy can be pruned, because it is unknown which ranges
@@ -127,7 +129,7 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 			return decisions, err
 		}
 		if slices.ContainsFunc(decisions, func(d Decision) bool { return d.Step == Delete }) { // no give-up can then be taken back
-			if err := p.Ledger.CompleteGiveUps(ctx, p.Target.Name, p.ID, p.Owner()); err != nil {
+			if err := p.Ledger.CompleteGiveUps(ctx, p.Target.Name, p.seenGiveUp, p.ID, p.Owner()); err != nil {
 				return decisions, err
 			}
 		}
@@ -224,6 +226,7 @@ func (p *Options) decideByNeed(ctx context.Context, now time.Time) ([]Decision, 
 	if err != nil {
 		return nil, err
 	}
+	p.seenGiveUp = recovery.GiveUpOf(snap.Inventories)
 	wasUnmarked := make(map[recovery.Copy]bool)
 	for _, entry := range unmarked {
 		wasUnmarked[entry.Copy] = true

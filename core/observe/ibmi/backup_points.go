@@ -38,7 +38,7 @@ func (jr *journalReader) locateBackupPoints(timeline []slot) []recovery.BackupPo
 			located = append(located, p)
 		}
 	}
-	return located
+	return recovery.OrderGiveUps(located, jr.Inventory.Backups.Now)
 }
 
 // isOtherReceiver reports whether a slot has only the name of a point's receiver.

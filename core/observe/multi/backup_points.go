@@ -43,7 +43,7 @@ func (r *logReader) locateBackupPoints() {
 			located = append(located, p)
 		}
 	}
-	r.Inventory.Backups.Past = located
+	r.Inventory.Backups.Past = recovery.OrderGiveUps(located, r.Inventory.Backups.Now)
 }
 
 // isRewritten reports whether the extent before a point has changed since. The log may then have

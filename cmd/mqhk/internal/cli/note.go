@@ -156,8 +156,8 @@ func (a *app) noteList(ctx context.Context, source service.Source, patterns []st
 func (a *app) printNotes(verb string, receipt service.Receipt, remarks ...string) error {
 	var lines []string
 	for _, n := range receipt.Notes {
-		lines = append(lines, report.Printable(fmt.Sprintf("%s: %d  %s  %s %s%s (%s, %s)",
-			verb, n.ID, n.Target, n.Kind, notePosition(n), colonPrefixed(n.Text), n.By, formatTime(n.At, time.UTC))))
+		lines = append(lines, report.Printable(fmt.Sprintf("%s: %d  %s  %s%s (%s, %s)",
+			verb, n.ID, n.Target, strings.TrimSpace(string(n.Kind)+" "+notePosition(n)), colonPrefixed(n.Text), n.By, formatTime(n.At, time.UTC))))
 	}
 	return a.printReceipt(receipt, append(lines, remarks...)...)
 }

@@ -56,9 +56,13 @@ See docs/guides/backups.md#give-up-backups.`,
 func giveUpRemarks(receipt service.Receipt) []string {
 	var remarks []string
 	for _, n := range receipt.Notes {
-		remarks = append(remarks, fmt.Sprintf("%s: Backups started after %s stay usable. The next apply frees the log of all earlier backups that have no note. "+
-			"Until then, `mqhk note end %[1]s %[3]d` takes this back.",
-			n.Target, monitor.FormatTime(receipt.UsableSince[n.Target].Add(time.Second-1)), n.ID))
+		usable := "Later backups stay usable only if `mqhk status` says so, or if they have a note."
+		if since, ok := receipt.UsableSince[n.Target]; ok {
+			usable = fmt.Sprintf("Backups started after %s stay usable.", monitor.FormatTime(since.Add(time.Second-1)))
+		}
+		remarks = append(remarks, fmt.Sprintf("%s: %s The next apply frees the log of all earlier backups that have no note. "+
+			"Until then, `mqhk note end %[1]s %[3]d` takes this back.", n.Target, usable, n.ID))
 	}
+	remarks = append(remarks, "If you have no later backup, take one now.")
 	return remarks
 }

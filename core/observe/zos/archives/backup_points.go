@@ -29,6 +29,7 @@ func (l *memberLog) backupHistory(g *zos.Group) recovery.BackupHistory {
 		}
 		history.Past = append(history.Past, located)
 	}
+	history.Past = recovery.OrderGiveUps(history.Past, history.Now)
 
 	rba, _, err := l.member.OldestRequiredRBA()
 	if err != nil { // the previous point keeps more, which is safe

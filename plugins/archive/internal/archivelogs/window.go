@@ -77,7 +77,7 @@ func (p *planner) windowFindings() []finding.Finding {
 		f = f.AddToRemedy(fmt.Sprintf("Or, if you rely on no page set backup that is older than %s, make the edit below. "+
 			"The older backups are then not protected. If applies have kept the longer window, the shorter one applies only to later backups, "+
 			"and mqhk still reports the log that the earlier ones lose; see docs/guides/backups.md#shorten-the-window.", humanize.Duration(longest)))
-		f = f.WithEdit(finding.Set(recovery.SettingWindow, longest))
+		f = f.WithEdit(finding.Set(recovery.SettingWindow, longest)).WithMeasurement(longest.Seconds(), finding.Seconds)
 	}
 	return []finding.Finding{f}
 }
