@@ -350,11 +350,12 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 		if more := len(p.Occurrences) - len(item); more > 0 {
 			item = append(item, plain(fmt.Sprintf("and %d more", more)))
 		}
-		if p.blocksOnlyMember {
+		switch {
+		case p.blocksOnlyMember:
 			item = append(item, plain("This blocks deletion on that member."))
-		} else if p.BlocksDeletion && p.Code == finding.StoreUnreadable {
+		case p.BlocksDeletion && p.Code == finding.StoreUnreadable:
 			item = append(item, plain("This blocks the deletion of log that needs a copy."))
-		} else if p.BlocksDeletion {
+		case p.BlocksDeletion:
 			item = append(item, plain(blocksDeletionNote))
 		}
 		if inFull && len(p.remedies) > 1 {
