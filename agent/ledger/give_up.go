@@ -12,7 +12,7 @@ import (
 )
 
 // GiveUpEntry is the content of a note of the kind [GiveUp]. The note is listed until an apply has acted on
-// it. Its effect then moves to the [WindowState], where nobody can take it back.
+// it. Its effect then moves to the [WindowState], and is final.
 type GiveUpEntry struct {
 	recovery.GiveUp
 	// Targets each have an entry of the note. They are instances of one queue manager.

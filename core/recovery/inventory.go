@@ -262,7 +262,7 @@ type RetentionRule struct {
 	// WindowIsForTarget is set if RecoveryWindow was written for this target alone, and not for all
 	// the targets of a policy.
 	WindowIsForTarget bool `json:"window_is_for_target,omitzero"`
-	// LacksWindow is set if nobody has said which backups must stay usable, so that all log is kept.
+	// LacksWindow is set if no policy says which backups must stay usable, so that all log is kept.
 	LacksWindow bool `json:"lacks_window,omitzero"`
 	// HasStore is set if the task has a window, and a store to which it can copy that log.
 	HasStore bool `json:"has_store,omitzero"`

@@ -298,7 +298,7 @@ const ReasonWindow Reason = "recovery-window"
 // KeptWithoutWindow is the verdict that follows from [RetentionRule.LacksWindow].
 var KeptWithoutWindow = Verdict{Keep, Reason(finding.WindowMissing), "a backup may need it; no policy gives the target a recovery window"}
 
-// NeedsWindow reports whether a recovery window decides when the log may go. It does not for a circular
+// NeedsWindow reports whether a recovery window decides when log is removed. It does not for a circular
 // log, nor if the queue manager removes its segments without waiting for mqhk.
 func (inv Inventory) NeedsWindow() bool { return len(inv.Segments) > 0 && inv.Remover != ByManager }
 
