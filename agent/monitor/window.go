@@ -112,6 +112,10 @@ func (w Window) DescribePromise() string {
 	}
 	before, _ := time.Parse(time.RFC3339, p.Before)
 	until, _ := time.Parse(time.RFC3339, p.Until)
+	if len(p.GiveUpArgs) == 0 {
+		return fmt.Sprintf("No policy states a recovery window now. The earlier one of %s binds until %s, for the backups from before %s.",
+			humanize.Duration(w.Length()), formatMinute(until), formatMinute(before))
+	}
 	command, _ := shell.Line(append([]string{"mqhk"}, p.GiveUpArgs...)...)
 	return fmt.Sprintf("The policies now state %s, but the earlier window of %s binds until %s, for the backups from before %s. "+
 		"To free log sooner, run `%s`, which gives up the backups from before that time.",

@@ -248,10 +248,11 @@ type Window struct {
 
 // Promise says for how long an earlier recovery window binds. Its times are RFC 3339.
 type Promise struct {
-	StatedSeconds int64    `json:"stated_seconds"` // length of the recovery window that the policies state
-	Before        string   `json:"before"`         // the backups from before this time keep their log for the earlier window
-	Until         string   `json:"until"`          // when the last of them leaves that window
-	GiveUpArgs    []string `json:"give_up_args"`   // the arguments of the mqhk command that frees log sooner
+	StatedSeconds int64  `json:"stated_seconds"` // length of the recovery window that the policies state
+	Before        string `json:"before"`         // the backups from before this time keep their log for the earlier window
+	Until         string `json:"until"`          // when the last of them leaves that window
+	// GiveUpArgs are the arguments of the mqhk command that frees log sooner. They are absent if no policy states a window.
+	GiveUpArgs []string `json:"give_up_args,omitempty"`
 }
 
 // Point is a recovery point: the oldest log position that one kind of recovery reads.

@@ -111,21 +111,24 @@ func (r *runner) renewPromises(ctx context.Context, j job, inventories []recover
 
 // promiseRecord describes the promise that binds the job, or returns nil.
 func (r *runner) promiseRecord(ctx context.Context, j job, p proposal) *record.Promise {
-	if !p.cutoff.IsPromised() || j.target.LacksWindow { // without a window, a give-up would free nothing
+	if !p.cutoff.IsPromised() {
 		return nil
 	}
-	history := p.Snapshot.Inventories[0].Backups
-	// To give up only what the stated window would not keep, there must be a point from before that window.
-	before := history.Now.Add(-j.statedWindow)
-	if _, err := recovery.NewGiveUp(p.Snapshot.Inventories, before, j.statedWindow); err != nil {
-		before = promiseEnd(p)
-	}
-	return &record.Promise{
+	promise := &record.Promise{
 		StatedSeconds: int64(j.statedWindow.Seconds()),
 		Before:        formatRoundedUp(promiseEnd(p)),
 		Until:         formatRoundedUp(p.cutoff.Until),
-		GiveUpArgs:    r.giveUpArgs(ctx, j, recovery.FormatGiveUpTime(before)),
 	}
+	if j.target.LacksWindow { // a give-up would free nothing
+		return promise
+	}
+	// To give up only what the stated window would not keep, there must be a point from before that window.
+	before := p.Snapshot.Inventories[0].Backups.Now.Add(-j.statedWindow)
+	if _, err := recovery.NewGiveUp(p.Snapshot.Inventories, before, j.statedWindow); err != nil {
+		before = promiseEnd(p)
+	}
+	promise.GiveUpArgs = r.giveUpArgs(ctx, j, recovery.FormatGiveUpTime(before))
+	return promise
 }
 
 // promiseEnd returns the time of the last backup that the binding promise covers.
