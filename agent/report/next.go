@@ -84,7 +84,9 @@ func addNextCommands(d *document, o overview, options Options) {
 			suggest("choose one policy", inv.selection("plan", inv.Targets)...)
 		}
 	case needsWindow: // neither an apply nor a script would delete what this dry run shows
-		d.addParagraph(plain("Next, set recovery_window in a policy; see docs/guides/backups.md#set-the-recovery-window."))
+		if !options.Verbose {
+			suggest("see the edit for "+string(finding.WindowMissing), append(inv.selection("plan", inv.Targets), "--verbose")...)
+		}
 	case isForScript:
 		if slices.ContainsFunc(rec.Targets, hasScript) {
 			suggest("print the commands", append(inv.selection("plan", inv.Targets), "--format", "script")...)

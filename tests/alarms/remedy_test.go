@@ -148,7 +148,7 @@ func TestFirstPlanSuggestsTheFirstRun(t *testing.T) {
 	s.do(platforms[mq.Multiplatforms].create)
 	s.wantText(s.do("plan --policy conservative"), "# record the first run, which never deletes")
 	s.do("run --policy conservative")
-	s.wantText(s.do("plan --policy conservative"), "Next, set recovery_window in a policy")
+	s.wantText(s.do("plan --policy conservative"), "# see the edit for recovery-window-missing")
 	s.write("config/site.hcl", "policy \"site\" {\n  extends = \"conservative\"\n  mode = \"plan\"\n  recovery_window = \"0s\"\n}\n")
 	s.wantText(s.do("plan --policy conservative"), "Next: mqhk run --policy conservative --apply")
 }
