@@ -257,7 +257,7 @@ var language = []BlockType{{
 }, {
 	Name: "store", Labels: `"NAME"`, hasSettings: true,
 	Doc: "A store contains copies of segments. The copies contain message data, and are encrypted only if the store sets `encryption_identity`. " +
-		"Each kind has further arguments.",
+		"A store of kind `s3` takes new copies only with that setting, or with `encryption = \"none\"`. Each kind has further arguments.",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "s3", "external", "command"}, Doc: "Kind of store."},
 		{Name: "path", Kind: schema.String,
@@ -309,9 +309,9 @@ var language = []BlockType{{
 	Fields: []schema.Field{
 		{Name: "directory", Kind: schema.String, Doc: "Directory of third-party plugins, whose files are named `mqhk-plugin-NAME` (with `.exe` on Windows)."},
 		{Name: "timeout", Kind: schema.Duration, Min: int64(time.Second), Max: int64(day), Doc: "Timeout for one call to a plugin, such as a plan (default `\"10m\"`)."},
-		{Name: "sandbox", Kind: schema.String, OneOf: []string{SandboxAuto, SandboxRequired, SandboxOff}, Default: SandboxAuto,
-			Doc: "With `auto`, scripts and third-party plugins run in [the sandbox](../plugins.md#the-sandbox) if the system has one, and otherwise without it. " +
-				"With `required`, they do not run without it. With `off`, they never run in it."},
+		{Name: "sandbox", Kind: schema.String, OneOf: []string{SandboxRequired, SandboxOff}, Default: SandboxRequired,
+			Doc: "With `required`, scripts and third-party plugins run only in [the sandbox](../plugins.md#the-sandbox), so their tasks fail on a system that has none. " +
+				"With `off`, they never run in it, and can do anything that mqhk's user can, even in a dry run."},
 	},
 }, {
 	Name: "access", Labels: `"NAME"`, Parent: "`plugins`", repeats: true,

@@ -268,14 +268,13 @@ func (r *reader) checkSettings(s Settings, kind string, at Position, kinds map[s
 type PluginSettings struct {
 	Directory string            // empty if only built-in plugins are used
 	Timeout   time.Duration     `hcl:"timeout"` // for one call; 0 selects the plugin host's default
-	Sandbox   string            `hcl:"sandbox"` // anything but [SandboxRequired] and [SandboxOff] means [SandboxAuto]
+	Sandbox   string            `hcl:"sandbox"` // anything but [SandboxOff] means [SandboxRequired]
 	Access    map[string]Access // by the name of a plugin or script
 	At        Position          // Line is 0 if there is no plugins block
 }
 
 // The values of the setting "sandbox".
 const (
-	SandboxAuto     = "auto"
 	SandboxRequired = "required"
 	SandboxOff      = "off"
 )
@@ -294,6 +293,11 @@ func (r *reader) readPlugins(b *block) {
 	}
 	r.config.Plugins = PluginSettings{Directory: b.path("directory"), At: b.at}
 	b.decode(&r.config.Plugins)
+	if sandbox := b.args["sandbox"].value; sandbox.kind == stringValue && sandbox.text == "auto" {
+		r.diags.reword(sandbox.at, `sandbox = "auto" has been removed`,
+			`remove this line, and scripts and third-party plugins run only in the sandbox. On a system that has none, they run only with `+
+				`sandbox = "off", and can then do anything that mqhk's user can, even in a dry run`)
+	}
 	r.check(b, "directory", "invalid path", func(path string) string {
 		return unless(path != "", "omit directory if only built-in plugins are used")
 	})

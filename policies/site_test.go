@@ -41,7 +41,7 @@ func TestPluginSettings(t *testing.T) {
 	want := PluginSettings{
 		Directory: filepath.Join(dir, "plugins"), // relative to the configuration file
 		Timeout:   time.Hour,
-		Sandbox:   SandboxAuto,
+		Sandbox:   SandboxRequired,
 		Access:    map[string]Access{},
 	}
 	if diff := cmp.Diff(want, c.Plugins, cmpopts.IgnoreFields(PluginSettings{}, "At")); diff != "" {
@@ -57,6 +57,15 @@ func TestNoPluginSettings(t *testing.T) {
 	}
 	if c, err = Load(testChecks(), t.TempDir()); err != nil || c.Plugins.Directory != "" || c.Plugins.At.Line != 0 {
 		t.Errorf("no plugins block: got %v, %v; want zero settings", c.Plugins, err)
+	}
+}
+
+// The error for the sandbox setting of 0.6.0 says what to write instead.
+func TestSandboxAuto(t *testing.T) {
+	_, err := Load(testChecks(), writeFiles(t, map[string]string{"a.hcl": "plugins {\n  sandbox = \"auto\"\n}\n"}))
+	diags, _ := errors.AsType[Diagnostics](err)
+	if len(diags) != 1 || diags[0].Line != 2 || !strings.Contains(diags[0].Detail, "remove this line") || !strings.Contains(diags[0].Detail, `sandbox = "off"`) {
+		t.Errorf("Load returned %v, want one error with both replacements", err)
 	}
 }
 

@@ -220,7 +220,7 @@ func TestNetworkAccess(t *testing.T) {
 	for name, install := range attackers {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := newSite(t, setup{os.Getuid(), "abi-1", "auto"})
+			s := newSite(t, setup{os.Getuid(), "abi-1", "required"})
 			s.access = "access \"hostile\" { network = true }\naccess \"check\" { network = true }"
 			f, _ := newFixtures(t, s)
 			install(s, f)

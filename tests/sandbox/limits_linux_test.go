@@ -307,7 +307,7 @@ func TestHiddenProcessIsStopped(t *testing.T) {
 	if exec.Command("unshare", "--mount", "mount", "-t", "proc", "proc", "/proc").Run() != nil {
 		t.Skip("needs root, with the right to mount")
 	}
-	s := newSite(t, setup{nobody, "newest", "auto"})
+	s := newSite(t, setup{nobody, "newest", "required"})
 	s.write("plugins/unreadable", string(perl), 0o111)
 	s.useScript("#!/bin/sh\n" + s.dir + "/plugins/unreadable -e 'setpgrp; sleep 100' " + s.dir + "\n")
 	for _, hidepid := range []string{"0", "1", "2"} {

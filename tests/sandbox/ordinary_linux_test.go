@@ -86,12 +86,11 @@ func TestStatusIsReported(t *testing.T) {
 		want                      []string
 		isInForce, runs           bool
 	}{
-		"in force":          {"newest", "auto", "", nil, true, true},
+		"in force":          {"newest", "required", "", nil, true, true},
 		"off":               {"newest", "off", "", []string{"none, because the plugins block has sandbox", open}, false, true},
-		"without Landlock":  {"abi-0", "auto", "", []string{"none, because the kernel has no Landlock", open}, false, true},
-		"required":          {"abi-0", "required", "", []string{"the sandbox is required", "the kernel has no Landlock"}, false, false},
-		"further directory": {"newest", "auto", `read = ["/opt/example"]`, []string{"it may also read /opt/example"}, true, true},
-		"network":           {"newest", "auto", "network = true", []string{"open to the network"}, false, true},
+		"without Landlock":  {"abi-0", "required", "", []string{"the sandbox is required", "the kernel has no Landlock"}, false, false},
+		"further directory": {"newest", "required", `read = ["/opt/example"]`, []string{"it may also read /opt/example"}, true, true},
+		"network":           {"newest", "required", "network = true", []string{"open to the network"}, false, true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

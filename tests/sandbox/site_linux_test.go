@@ -78,7 +78,7 @@ type setup struct {
 func (s setup) isOff() bool { return s.sandbox == "off" }
 
 // newest is the setup of most sites.
-var newest = setup{os.Getuid(), "newest", "auto"}
+var newest = setup{os.Getuid(), "newest", "required"}
 
 // forEachSetup runs test for each user: with the sandbox off, and with both versions of Landlock.
 // The second user is left to the integration tests.
@@ -89,7 +89,7 @@ func forEachSetup(t *testing.T, test func(*testing.T, *site)) {
 		users = append(users, nobody)
 	}
 	for _, uid := range users {
-		for _, s := range []setup{{uid, "newest", "off"}, {uid, "newest", "auto"}, {uid, "abi-1", "required"}} {
+		for _, s := range []setup{{uid, "newest", "off"}, {uid, "newest", "required"}, {uid, "abi-1", "required"}} {
 			t.Run(fmt.Sprintf("user %d,%s,%s", s.uid, s.landlock, s.sandbox), func(t *testing.T) {
 				if s.uid != os.Getuid() {
 					testrun.Integration(t)

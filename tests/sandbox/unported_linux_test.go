@@ -25,7 +25,7 @@ func TestUnportedCheckIsNotOK(t *testing.T) {
 		"unused-path":     {ping + "unused=/opt/mqm/bin/runmqsc", ""},
 		"closed-pipe":     {"echo 'DIS QMGR ALL' | runmqsc | grep -q QMNAME", ""},
 	}
-	for _, sandbox := range []string{"auto", "off"} {
+	for _, sandbox := range []string{"required", "off"} {
 		t.Run(sandbox, func(t *testing.T) {
 			t.Parallel()
 			s := newSite(t, setup{newest.uid, newest.landlock, sandbox})

@@ -48,14 +48,12 @@ func (r *Registry) SandboxFor(name string) (*sandbox.Policy, error) {
 	if r.Settings.Sandbox == policies.SandboxOff {
 		return nil, nil
 	}
-	switch err := sandbox.Check(); {
-	case err == nil:
-	case !errors.As(err, new(*sandbox.UnavailableError)): // a failure that may pass must not open the sandbox
+	err := sandbox.Check()
+	if errors.As(err, new(*sandbox.UnavailableError)) {
+		return nil, fmt.Errorf(`the sandbox is required, but %w; to run %s without one, set sandbox = "off"`, err, name)
+	}
+	if err != nil {
 		return nil, err
-	case r.Settings.Sandbox == policies.SandboxRequired:
-		return nil, fmt.Errorf(`the sandbox is required at %s, but %w; to run %s without one, set sandbox = "auto"`, r.Settings.At, err, name)
-	default:
-		return nil, nil
 	}
 	access := r.Settings.Access[name]
 	policy := &sandbox.Policy{Network: access.Network}
