@@ -93,6 +93,7 @@ linters:
           allow:
             - $gostd
             - github.com/mqhk/mqhk/core/format/bsds
+            - github.com/mqhk/mqhk/internal/columns
             - github.com/mqhk/mqhk/internal/humanize
             - github.com/mqhk/mqhk/internal/lazyregexp
         formats:

@@ -7,10 +7,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"unicode"
-	"unicode/utf8"
 
 	"github.com/hashicorp/hcl/v2"
+
+	"github.com/mqhk/mqhk/internal/columns"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // Diagnostic is an error or warning in a file.
@@ -145,48 +146,26 @@ func (d Diagnostic) render(colour bool) string {
 		severity = "warning"
 		code = yellow
 	}
-	fmt.Fprintf(&b, "%s %s\n", paint(code, severity+":"), paint(bold, printable(d.Summary)))
-	fmt.Fprintf(&b, "  %s\n", Position{File: printable(d.File), Line: d.Line, Column: d.Column})
+	fmt.Fprintf(&b, "%s %s\n", paint(code, severity+":"), paint(bold, plaintext.EscapeUTF8(d.Summary)))
+	fmt.Fprintf(&b, "  %s\n", Position{File: plaintext.EscapeUTF8(d.File), Line: d.Line, Column: d.Column})
 	if d.Source != "" {
-		fmt.Fprintf(&b, "%5d | %s\n", d.Line, truncateLine(printable(d.Source)))
+		fmt.Fprintf(&b, "%5d | %s\n", d.Line, plaintext.Truncate(plaintext.EscapeUTF8(d.Source), maxLineWidth))
 		if pad, caret := d.caret(); len(pad)+len(caret) <= maxLineWidth {
 			fmt.Fprintf(&b, "      | %s%s\n", pad, paint(code, caret))
 		}
 	}
 	if d.Detail != "" {
-		fmt.Fprintf(&b, "  %s\n", printable(d.Detail))
+		fmt.Fprintf(&b, "  %s\n", plaintext.EscapeUTF8(d.Detail))
 	}
 	return b.String()
 }
 
 // caret returns the padding and the carets (^) that underline the problem in the source
-// line. There is at least one caret. The padding keeps tabs so that it lines up with the
-// source.
+// line. There is at least one caret.
 func (d Diagnostic) caret() (pad, marks string) {
-	pad = strings.Map(func(r rune) rune {
-		if r == '\t' {
-			return r
-		}
-		return ' '
-	}, d.before)
-	return pad, strings.Repeat("^", max(utf8.RuneCountInString(d.marked), 1))
-}
-
-// printable replaces control characters so that a file cannot control the terminal.
-func printable(text string) string {
-	return strings.Map(func(r rune) rune {
-		if r == '\t' || unicode.IsPrint(r) {
-			return r
-		}
-		return '\uFFFD'
-	}, text)
-}
-
-func truncateLine(line string) string {
-	if runes := []rune(line); len(runes) > maxLineWidth {
-		return string(runes[:maxLineWidth]) + "..."
-	}
-	return line
+	before := columns.Width(plaintext.EscapeUTF8(d.before))
+	marked := columns.Width(plaintext.EscapeUTF8(d.marked))
+	return strings.Repeat(" ", before), strings.Repeat("^", max(marked, 1))
 }
 
 // PluginDiagnostic is a problem that a plugin found in a task's settings, other than a

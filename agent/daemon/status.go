@@ -3,7 +3,6 @@ package daemon
 import (
 	"context"
 	"errors"
-	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -21,6 +20,7 @@ import (
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // ErrNoLedger means that the daemon has only a partial configuration, and no ledger.
@@ -77,7 +77,7 @@ func (d *Daemon) describe(state string) ledger.Agent {
 		self.Config.Targets = append(self.Config.Targets, target.Name)
 	}
 	if err := d.ConfigError(); err != nil {
-		self.ConfigError = fmt.Sprintf("%.500s", strings.ToValidUTF8(err.Error(), "?"))
+		self.ConfigError = plaintext.Truncate(strings.ToValidUTF8(err.Error(), "?"), 500)
 	}
 	return self
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -280,8 +281,8 @@ func (c *channel) dueEvents(causes []fleet.Finding, remind time.Duration) ([]Eve
 
 // keyOf does not escape markup, because the keys in the ledger would no longer match.
 func keyOf(f fleet.Finding) ledger.NotifiedKey {
-	code := truncate(oneLine(string(f.Code)), maxExcerpt)
-	object := truncate(oneLine(f.Object), maxExcerpt)
+	code := plaintext.Truncate(oneLine(string(f.Code)), maxExcerpt)
+	object := plaintext.Truncate(oneLine(f.Object), maxExcerpt)
 	return ledger.NotifiedKey{Target: f.Target, Task: f.Task, Code: code, Object: object}
 }
 

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -83,11 +84,11 @@ func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Object = excerpt(f.Object)
 	f.Message = excerpt(f.Text(f.Target))
 	sentences, instructions := f.SplitRemedy()
-	instructions = escapeMarkup(report.EscapeLines(instructions))
+	instructions = escapeMarkup(plaintext.EscapeLines(instructions))
 	if len(instructions) > maxInstructions { // a part of a block is invalid
 		instructions = "`mqhk status` shows the edit."
 	}
-	f.Remedy = truncate(escapeMarkup(oneLine(sentences)), maxRemedy)
+	f.Remedy = plaintext.Truncate(escapeMarkup(oneLine(sentences)), maxRemedy)
 	f.Finding = f.WithInstructions(instructions)
 	f.Edit = finding.Edit{} // its texts are not escaped
 	f.Related = nil
@@ -241,10 +242,10 @@ func formatTime(t time.Time, config policies.Channel) string {
 }
 
 // excerpt returns untrusted text as one printable line of limited length, without chat markup.
-func excerpt(text string) string { return truncate(escapeMarkup(oneLine(text)), maxExcerpt) }
+func excerpt(text string) string { return plaintext.Truncate(escapeMarkup(oneLine(text)), maxExcerpt) }
 
 func oneLine(text string) string {
-	return report.Printable(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
+	return plaintext.EscapeUTF8(strings.ReplaceAll(strings.TrimSpace(text), "\n", "; "))
 }
 
 // markup matches the start of what a chat service turns into a mention, a link, an image or a block
@@ -257,13 +258,6 @@ var markupEscaper = strings.NewReplacer("<", `\x3c`, "@", `\x40`, "]", `\x5d`, "
 // services too. Those have no escape in common, so it uses that of unprintable characters.
 func escapeMarkup(text string) string {
 	return markup.ReplaceAllStringFunc(text, markupEscaper.Replace)
-}
-
-func truncate(text string, limit int) string {
-	if len(text) > limit {
-		return text[:limit] + "..."
-	}
-	return text
 }
 
 // attachReports adds the HTML reports of the first events. It leaves out a run that could

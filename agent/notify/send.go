@@ -22,6 +22,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/tlsconfig"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/procgroup"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -73,7 +74,7 @@ func deliver(ctx context.Context, config policies.Channel, send sender, m Messag
 			text = strings.ReplaceAll(text, secret, policies.Secret{}.String())
 		}
 	}
-	return fmt.Errorf("notify %q (%s): %s", config.Name, config.At, truncate(oneLine(text), maxExcerpt))
+	return fmt.Errorf("notify %q (%s): %s", config.Name, config.At, plaintext.Truncate(oneLine(text), maxExcerpt))
 }
 
 // connectionError adds the setting to check to an error from connecting.

@@ -8,17 +8,17 @@ import (
 	"log/slog"
 	"maps"
 	"slices"
-	"strconv"
 	"strings"
 	"sync"
 	"time"
-	"unicode"
 
 	"golang.org/x/time/rate"
+
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 const (
-	maxLine   = 4 << 10 // bytes shown of one line
+	maxLine   = 4 << 10 // characters shown of one line
 	tailLines = 20      // lines shown in an error
 	logRate   = 200     // records per second, with bursts of ten times that
 )
@@ -26,20 +26,7 @@ const (
 // sanitize makes untrusted text safe to display: one line of valid UTF-8, of limited length
 // and without terminal escapes.
 func sanitize(text string) string {
-	var b strings.Builder
-	for i, r := range text {
-		switch {
-		case i >= maxLine:
-			return b.String() + "..."
-		case r == '\t' || r == '\n':
-			b.WriteByte(' ')
-		case unicode.IsPrint(r):
-			b.WriteRune(r)
-		default:
-			b.WriteString(strings.Trim(strconv.QuoteRuneToASCII(r), "'"))
-		}
-	}
-	return b.String()
+	return plaintext.EscapeUTF8(plaintext.Truncate(text, maxLine))
 }
 
 // outputLog logs a plugin's output and keeps the last lines for error messages.

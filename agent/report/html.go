@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report/chart"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -58,7 +59,7 @@ func StyleSheet() string { return styleSheet }
 // have none.
 func SecurityPolicy() string {
 	hash := func(asset string) string {
-		sum := sha256.Sum256([]byte(EscapeLines(asset))) // as executeTemplate writes it
+		sum := sha256.Sum256([]byte(plaintext.EscapeLines(asset))) // as executeTemplate writes it
 		return "'sha256-" + base64.StdEncoding.EncodeToString(sum[:]) + "'"
 	}
 	return "default-src 'none'; style-src " + hash(styleSheet) + "; script-src " + hash(pageScript) + "; base-uri 'none'; form-action 'none'"
@@ -72,7 +73,7 @@ func executeTemplate(name string, data any) (template.HTML, error) {
 	if err := htmlTemplates().ExecuteTemplate(&out, name, data); err != nil {
 		return "", err
 	}
-	return template.HTML(EscapeLines(out.String())), nil
+	return template.HTML(plaintext.EscapeLines(out.String())), nil
 }
 
 // htmlPage is the data of the template "page".

@@ -2,13 +2,12 @@ package report
 
 import (
 	"encoding/json"
-	"fmt"
 	"slices"
 	"strings"
-	"unicode"
 
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // JSONReport is the JSON report of a run.
@@ -41,38 +40,7 @@ func encodeJSON(rec record.Record) (string, error) {
 	if err := encoder.Encode(report); err != nil {
 		return "", err
 	}
-	return escapeInvisible(out.String()), nil
-}
-
-// escapeInvisible replaces invisible characters in encoded JSON with \uXXXX, so that they
-// cannot control a terminal. encoding/json escapes the control characters below U+0020,
-// but not DEL, the controls U+0080 to U+009F, or format characters such as those that
-// change the text direction. These characters occur only inside JSON strings, so the
-// decoded values do not change.
-func escapeInvisible(text string) string {
-	if strings.IndexFunc(text, isInvisible) < 0 {
-		return text
-	}
-	var out strings.Builder
-	for _, r := range text {
-		switch {
-		case !isInvisible(r):
-			out.WriteRune(r)
-		case r > 0xffff:
-			// JSON writes such a character as a UTF-16 surrogate pair.
-			r -= 0x10000
-			fmt.Fprintf(&out, `\u%04x\u%04x`, 0xd800+r>>10, 0xdc00+r&0x3ff)
-		default:
-			fmt.Fprintf(&out, `\u%04x`, r)
-		}
-	}
-	return out.String()
-}
-
-// isInvisible reports whether r is a control or format character other than a newline. In
-// encoded JSON, an unescaped newline is always part of the indentation.
-func isInvisible(r rune) bool {
-	return r != '\n' && (unicode.IsControl(r) || unicode.Is(unicode.Cf, r))
+	return plaintext.EscapeJSON(out.String()), nil
 }
 
 // Normalize replaces nil slices and maps in rec with empty ones, so that the JSON has []

@@ -2,6 +2,8 @@ package report
 
 import (
 	"strings"
+
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // renderMarkdown renders a document as GitHub Flavored Markdown. All text is escaped, so
@@ -56,7 +58,7 @@ func markdownItem(cells []cell) string {
 
 // markdownCode returns a code block. Its fence is longer than any run of backquotes in it.
 func markdownCode(lines []string) []string {
-	text := EscapeLines(strings.Join(lines, "\n"))
+	text := plaintext.EscapeLines(strings.Join(lines, "\n"))
 	fence := "```"
 	for strings.Contains(text, fence) {
 		fence += "`"
@@ -102,7 +104,7 @@ func markdownCell(c cell) string {
 // escapeMarkdown returns text as one line in which nothing is interpreted as inline
 // markup, the start of a list or rule, or an automatic link.
 func escapeMarkdown(text string) string {
-	text = strings.TrimSpace(escapeControl(text))
+	text = strings.TrimSpace(plaintext.EscapeUTF8(text))
 	var out strings.Builder
 	for i, r := range text {
 		switch {

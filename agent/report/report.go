@@ -16,6 +16,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // Format is an output format.
@@ -86,7 +87,7 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	case HTML:
 		page, err := renderHTML(newOverview(rec, options.Invocation), options, maxHTMLSize)
 		if err != nil {
-			return fmt.Errorf("writing the report of run %s as HTML: %w", escapeControl(rec.Run.ID), err)
+			return fmt.Errorf("writing the report of run %s as HTML: %w", plaintext.EscapeUTF8(rec.Run.ID), err)
 		}
 		text = page
 	case Script:
@@ -97,14 +98,14 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	case JSON:
 		encoded, err := encodeJSON(rec)
 		if err != nil {
-			return fmt.Errorf("writing the record of run %s as JSON: %w", escapeControl(rec.Run.ID), err)
+			return fmt.Errorf("writing the record of run %s as JSON: %w", plaintext.EscapeUTF8(rec.Run.ID), err)
 		}
 		text = encoded
 	default:
 		return fmt.Errorf("writing report: unknown format %q: use one of text, json, markdown, html, script", options.Format)
 	}
 	if _, err := io.WriteString(w, text); err != nil {
-		return fmt.Errorf("writing the report of run %s as %s: %w", escapeControl(rec.Run.ID), options.Format, err)
+		return fmt.Errorf("writing the report of run %s as %s: %w", plaintext.EscapeUTF8(rec.Run.ID), options.Format, err)
 	}
 	return nil
 }

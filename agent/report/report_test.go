@@ -210,7 +210,7 @@ func TestHostileText(t *testing.T) {
 		rec := hostile(t, rapid.SampledFrom([]string{"qm1", "receivers-lost", "qsg1"}).Draw(rt, "record"), rapid.IntRange(1, 7).Draw(rt, "n"), text)
 		options := rapid.SampledFrom([]Options{{}, {Verbose: true}, {Format: Markdown}, {Format: HTML}, {Format: JSON}}).Draw(rt, "options")
 		out := render(rt, rec, options)
-		if i := strings.IndexFunc(out, func(r rune) bool { return r != '\n' && (!unicode.IsPrint(r) || options.Format == "" && r > '~') }); i >= 0 {
+		if i := strings.IndexFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }); i >= 0 {
 			rt.Fatalf("unprintable character in %q", out[i:min(i+40, len(out))])
 		}
 		if options.Format == Markdown {

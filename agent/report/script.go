@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -43,7 +44,7 @@ func checkHasScript(rec record.Record) error {
 	if !rec.DryRun || len(included) > 0 || len(omitted) == 0 {
 		return nil
 	}
-	return fmt.Errorf("%w; for %s (multiplatforms), %s", ErrNoScript, Printable(abbreviateList(omitted)), insteadOfScript)
+	return fmt.Errorf("%w; for %s (multiplatforms), %s", ErrNoScript, plaintext.Escape(abbreviateList(omitted)), insteadOfScript)
 }
 
 // renderScript returns the plans in rec as commands for an operator to review and submit: CL
@@ -331,7 +332,7 @@ func (wr *scriptWriter) writeComment(text string) {
 	if wr.syntax == idcamsComment { // if IDCAMS does not see its end, the step fails
 		width = jclWidth - len(idcamsComment.open+" ."+idcamsComment.close)
 	}
-	for l := range strings.SplitSeq(wrapText(Printable(text), width), "\n") {
+	for _, l := range wrap(plaintext.EscapeASCII(text), width) {
 		wr.out.WriteString(wr.syntax.open + sanitizeComment(l) + wr.syntax.close + "\n")
 	}
 }

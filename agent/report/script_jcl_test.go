@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // These tests use testdata/script-group.json. Its Targets[0] has two structure backups
@@ -31,7 +32,7 @@ func TestJCLWellFormed(t *testing.T) {
 	text := renderScript(load(t, "script-group"), testBanner)
 	inData := false
 	for l := range strings.SplitSeq(strings.TrimSuffix(text, "\n"), "\n") {
-		if len(l) > jclWidth || l == "" || l != Printable(l) {
+		if len(l) > jclWidth || l == "" || l != plaintext.EscapeASCII(l) {
 			t.Errorf("line is empty, too long or not ASCII (%d columns): %q", len(l), l)
 		}
 		switch {

@@ -4,6 +4,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/columns"
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
@@ -86,21 +87,8 @@ func foldAt(text string, width int) string {
 	if len(text) <= width {
 		return text
 	}
-	var lines []string
-	current := ""
-	for _, parameter := range splitParameters(text) {
-		switch {
-		case current == "":
-			current = parameter
-		// The parameter needs one column for a space before it, and two for " +".
-		case len(current)+1+len(parameter)+2 > width:
-			lines = append(lines, current+" +")
-			current = "    " + parameter
-		default:
-			current += " " + parameter
-		}
-	}
-	return strings.Join(append(lines, current), "\n")
+	layout := columns.Layout{Width: width, Indent: "    ", Continuation: " +"}
+	return strings.Join(layout.Fill(splitParameters(text)), "\n")
 }
 
 // splitParameters splits a statement at blanks outside quotes and parentheses.

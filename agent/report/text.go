@@ -4,10 +4,11 @@ import (
 	"slices"
 	"strings"
 
-	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/columns"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
-// Dimensions of text output. Text is ASCII when it is measured, so one byte is one column.
+// Dimensions of text output, in columns.
 const (
 	indent           = "  "
 	gutter           = "  " // between the columns of a table
@@ -38,7 +39,7 @@ func renderText(d document, options Options) string {
 			p.prefix = ""
 			p.printLine("")
 			p.printWrapped("", b.cell)
-			p.printLine(strings.Repeat("=", min(len(Printable(b.Text)), p.width)))
+			p.printLine(strings.Repeat("=", min(columns.Width(plaintext.Escape(b.Text)), p.width)))
 		case subheadingBlock:
 			p.prefix = ""
 			p.printLine("")
@@ -47,10 +48,10 @@ func renderText(d document, options Options) string {
 		case paragraphBlock:
 			p.printWrapped("", b.cell)
 		case lineBlock:
-			p.printLine(p.colorize(Printable(b.Text), b.Tone))
+			p.printLine(p.colorize(plaintext.Escape(b.Text), b.Tone))
 		case codeBlock:
 			for _, line := range b.Lines {
-				p.printLine(escapeControl(line))
+				p.printLine(plaintext.EscapeUTF8(line))
 			}
 		case breakBlock:
 			p.prefix = ""
@@ -71,11 +72,7 @@ func (p *textPrinter) printLine(line string) {
 
 // printWrapped writes a cell after lead, and indents its further lines as far.
 func (p *textPrinter) printWrapped(lead string, c cell) {
-	// A command stays on one line, so that it can be pasted.
-	const joiner = "\x01" // Printable leaves no control character
-	text := finding.ReplaceCommands(Printable(c.Text), func(command string) string { return strings.ReplaceAll(command, " ", joiner) })
-	for _, line := range wrap(text, p.width-len(p.prefix)-len(lead)) {
-		line = strings.ReplaceAll(line, joiner, " ")
+	for _, line := range wrap(plaintext.Escape(c.Text), p.width-len(p.prefix)-len(lead)) {
 		p.printLine(lead + p.colorize(line, c.Tone))
 		lead = strings.Repeat(" ", len(lead))
 	}
@@ -87,7 +84,7 @@ func (p *textPrinter) printList(items [][]cell) {
 		for _, c := range item {
 			if c.Tone == toneCode {
 				for line := range strings.SplitSeq(c.Text, "\n") {
-					p.printLine(lead + indent + escapeControl(line))
+					p.printLine(lead + indent + plaintext.EscapeUTF8(line))
 				}
 				continue
 			}
@@ -97,7 +94,7 @@ func (p *textPrinter) printList(items [][]cell) {
 	}
 }
 
-func wrap(text string, width int) []string { return strings.Split(wrapText(text, width), "\n") }
+func wrap(text string, width int) []string { return columns.Layout{Width: width}.Wrap(text) }
 
 func (p *textPrinter) colorize(text string, t tone) string {
 	if !p.colour || t == toneNormal || text == "" {
@@ -123,7 +120,7 @@ func (p *textPrinter) printTable(t table) {
 			if r == 0 && len(t.Header) > 0 {
 				text = strings.ToUpper(text)
 			}
-			cells[i].Text = Printable(text)
+			cells[i].Text = plaintext.Escape(text)
 		}
 	}
 	limits := p.columnLimits(t, rows)
@@ -132,7 +129,7 @@ func (p *textPrinter) printTable(t table) {
 	for i, limit := range limits {
 		for _, cells := range rows {
 			for _, line := range wrap(cells[i].Text, limit) {
-				widths[i] = max(widths[i], len(line))
+				widths[i] = max(widths[i], columns.Width(line))
 			}
 		}
 		total += widths[i] + len(gutter)
@@ -148,20 +145,20 @@ func (p *textPrinter) printTable(t table) {
 
 // printRow writes a row on as many lines as its cells need when wrapped to limits.
 func (p *textPrinter) printRow(cells []cell, limits, widths []int, numeric map[int]bool) {
-	columns := make([][]string, len(cells))
+	wrapped := make([][]string, len(cells))
 	height := 0
 	for i, c := range cells {
-		columns[i] = wrap(c.Text, limits[i])
-		height = max(height, len(columns[i]))
+		wrapped[i] = wrap(c.Text, limits[i])
+		height = max(height, len(wrapped[i]))
 	}
 	for n := range height {
 		parts := make([]string, len(cells))
-		for i, lines := range columns {
+		for i, lines := range wrapped {
 			text := ""
 			if n < len(lines) {
 				text = lines[n]
 			}
-			padding := strings.Repeat(" ", widths[i]-len(text))
+			padding := strings.Repeat(" ", widths[i]-columns.Width(text))
 			text = p.colorize(text, cells[i].Tone)
 			if numeric[i] {
 				parts[i] = padding + text
@@ -193,9 +190,9 @@ func (p *textPrinter) columnLimits(t table, rows [][]cell) []int {
 	longestWords := make([]int, len(rows[0]))
 	for _, cells := range rows {
 		for i, c := range cells {
-			limits[i] = max(limits[i], len(c.Text))
-			for word := range strings.FieldsSeq(c.Text) {
-				longestWords[i] = max(longestWords[i], len(word))
+			limits[i] = max(limits[i], columns.Width(c.Text))
+			for _, word := range columns.Words(c.Text) {
+				longestWords[i] = max(longestWords[i], columns.Width(word))
 			}
 		}
 	}

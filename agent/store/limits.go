@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -79,9 +80,4 @@ func (m Manifest) checkSizes() error {
 }
 
 // shorten limits text that may quote what a store contains.
-func shorten(text string) string {
-	if len(text) <= maxErrorLen {
-		return text
-	}
-	return fmt.Sprintf("%.*s...", maxErrorLen, text)
-}
+func shorten(text string) string { return plaintext.Truncate(text, maxErrorLen) }

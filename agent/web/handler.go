@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 const (
@@ -167,7 +168,7 @@ func writeJSON(w http.ResponseWriter, status int, data any) error {
 }
 
 func writeText(w http.ResponseWriter, status int, text string) {
-	send(w, status, "text/plain; charset=utf-8", report.EscapeLines(text)+"\n")
+	send(w, status, "text/plain; charset=utf-8", plaintext.EscapeLines(text)+"\n")
 }
 
 func asset(contentType, body string) http.Handler {

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 var (
@@ -72,7 +73,7 @@ func writePage(w http.ResponseWriter, status int, name string, data any) error {
 	if err := templates().ExecuteTemplate(&page, name, data); err != nil {
 		return err
 	}
-	send(w, status, htmlType, report.EscapeLines(page.String()))
+	send(w, status, htmlType, plaintext.EscapeLines(page.String()))
 	return nil
 }
 

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/queries"
+	"github.com/mqhk/mqhk/internal/columns"
 )
 
 // zosTemplate is the template of the z/OS job. The job needs only the standard programs
@@ -258,19 +259,7 @@ func (g Group) omissions() []string {
 func wrapSentences(sentences []string, width int) []string {
 	var lines []string
 	for _, sentence := range sentences {
-		line := ""
-		for i, word := range strings.Fields(sentence) {
-			switch {
-			case i == 0:
-				line = word
-			case len(line)+1+len(word) > width:
-				lines = append(lines, line)
-				line = "  " + word
-			default:
-				line += " " + word
-			}
-		}
-		lines = append(lines, line)
+		lines = append(lines, columns.Layout{Width: width, Indent: "  "}.Wrap(sentence)...)
 	}
 	return lines
 }

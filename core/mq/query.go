@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // Language identifies the syntax of a query and the component that serves it.
@@ -185,7 +186,8 @@ func Shorten[T string | []byte](text T) string {
 		return string(text)
 	}
 	const keep = MaxMessage / 8
-	return strings.ToValidUTF8(string(text[:keep])+" [...] "+string(text[len(text)-keep:]), "")
+	start := plaintext.Truncate(string(text[:MaxMessage]), keep)
+	return strings.ToValidUTF8(start+" "+string(text[len(text)-keep:]), "")
 }
 
 // QMStatusSuffix ends the text that says where a recovery point was read, if it was read

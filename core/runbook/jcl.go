@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/internal/columns"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -91,17 +92,8 @@ func (b *builder) checkSettings() {
 // wrap joins parameters with commas. It continues a statement after a comma, as both JCL
 // and CSQJU003 require (IBM topic "Invoking the CSQJU003 utility on z/OS").
 func wrap(start, continuation string, parameters ...string) string {
-	text := ""
-	line := start + parameters[0]
-	for _, p := range parameters[1:] {
-		if len(line)+len(p)+len(",,") > maxColumn {
-			text += line + ",\n"
-			line = continuation + p
-		} else {
-			line += "," + p
-		}
-	}
-	return text + line + "\n"
+	layout := columns.Layout{Width: maxColumn, Start: len(start), Indent: continuation, Separator: ",", Continuation: ","}
+	return start + strings.Join(layout.Fill(parameters), "\n") + "\n"
 }
 
 func statement(name, operation string, parameters ...string) string {

@@ -10,9 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strconv"
-	"strings"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // maxSize limits the size of a transcript and of each attached file. The largest
@@ -332,25 +332,7 @@ func (e *SyntaxError) Error() string {
 	if e.Err != nil {
 		text += ": " + e.Err.Error()
 	}
-	return escapeControls(text)
+	return plaintext.EscapeUTF8(text)
 }
 
 func (e *SyntaxError) Unwrap() error { return e.Err }
-
-// escapeControls escapes non-printable characters, including text direction marks, so
-// that an untrusted file cannot forge or colour terminal output.
-func escapeControls(text string) string {
-	var out strings.Builder
-	for i, r := range text {
-		switch {
-		case r == utf8.RuneError && text[i] != "\uFFFD"[0]: // an invalid byte, not a real U+FFFD
-			fmt.Fprintf(&out, `\x%02x`, text[i])
-		case strconv.IsPrint(r):
-			out.WriteRune(r)
-		default:
-			quoted := strconv.QuoteRune(r)
-			out.WriteString(quoted[1 : len(quoted)-1])
-		}
-	}
-	return out.String()
-}

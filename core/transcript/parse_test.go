@@ -443,13 +443,3 @@ func TestErrorsEscapeControlCharacters(t *testing.T) {
 		t.Errorf("got warnings %q and error %v; want one warning without control characters", got.Warnings(), err)
 	}
 }
-
-func TestEscapeControls(t *testing.T) {
-	for text, want := range map[string]string{
-		"plain \u00fc \"'\\": "plain \u00fc \"'\\", "\x1b[0m\n": `\x1b[0m\n`, "a\xffb": `a\xffb`, "\ufffd": "\ufffd", "\u202e": `\u202e`,
-	} {
-		if got := escapeControls(text); got != want {
-			t.Errorf("%q became %q, want %q", text, got, want)
-		}
-	}
-}

@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // Warnings returns likely mistakes in the transcript file that are not errors: malformed
@@ -109,7 +110,7 @@ func (p *parser) warnings() []string {
 	slices.SortStableFunc(p.lineWarnings, func(a, b lineWarning) int { return a.line - b.line })
 	var list []string
 	for _, w := range p.lineWarnings {
-		list = append(list, escapeControls(fmt.Sprintf("%s:%d: %s", p.file, w.line, w.text)))
+		list = append(list, plaintext.EscapeUTF8(fmt.Sprintf("%s:%d: %s", p.file, w.line, w.text)))
 	}
 	return list
 }

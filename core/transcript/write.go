@@ -8,6 +8,8 @@ import (
 	"strings"
 	"time"
 	"unicode/utf8"
+
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // title is the comment that begins every written transcript.
@@ -23,7 +25,7 @@ const title = "# mqhk transcript\n"
 // [checkAgentBlocks]).
 func (table *Transcript) WriteTo(w io.Writer) (int64, error) {
 	if _, problem := checkAgentBlocks(table.entries, declaredNames(table.entries)); problem != "" {
-		return 0, fmt.Errorf("writing transcript: %s", escapeControls(problem))
+		return 0, fmt.Errorf("writing transcript: %s", plaintext.EscapeUTF8(problem))
 	}
 	var out bytes.Buffer
 	out.WriteString(title)

@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // needsQuotes reports whether a word with this character must be quoted.
@@ -33,7 +34,7 @@ var plainWindowsPath = lazyregexp.New(`^[\pL\w .:()~-]+(\\[\pL\w .()~-]+)+$`)
 // original bytes.
 func Printable(text string) bool {
 	return utf8.ValidString(text) && !strings.ContainsFunc(text, func(r rune) bool {
-		return r == unicode.ReplacementChar || !unicode.IsPrint(r)
+		return r == unicode.ReplacementChar || !plaintext.IsVisible(r)
 	})
 }
 

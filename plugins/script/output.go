@@ -3,9 +3,9 @@ package script
 import (
 	"strconv"
 	"strings"
-	"unicode"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // maxText limits a text from the script in a finding, in characters.
@@ -84,14 +84,6 @@ func parseData(data string) []measurement {
 
 // printable returns text as one line of limited length, without characters that control a terminal.
 func printable(text string) string {
-	runes := []rune(strings.Join(strings.Fields(text), " "))
-	if len(runes) > maxText {
-		runes = append(runes[:maxText], []rune("...")...)
-	}
-	for i, c := range runes {
-		if !unicode.IsPrint(c) {
-			runes[i] = '?'
-		}
-	}
-	return string(runes)
+	line := strings.Join(strings.Fields(text), " ")
+	return plaintext.EscapeUTF8(plaintext.Truncate(line, maxText))
 }

@@ -210,7 +210,7 @@ func TestResults(t *testing.T) {
 	ask := func(command string) string { return "echo '" + command + "' | runmqsc > /dev/null; echo 'OK | n=0'" }
 	for text, want := range map[string]string{
 		"exit 0":                              "",
-		`printf 'bad\033[2J\nmore\n'; exit 1`: `warning script-alarm: bad\?\[2J; more`,
+		`printf 'bad\033[2J\nmore\n'; exit 1`: `warning script-alarm: bad\\x1b\[2J; more`,
 		"echo 'a|b'; exit 2":                  `critical script-alarm: a\|b`,
 		clearA + "\nif then":                  "critical script-alarm: .*\nwarning script-unknown: .*standard error: .*yntax error.*",
 		"echo >&2":                            `warning script-unknown: .*standard error: \(only white space\).*`,

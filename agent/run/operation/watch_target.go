@@ -2,7 +2,6 @@ package operation
 
 import (
 	"context"
-	"fmt"
 	"maps"
 	"path/filepath"
 	"slices"
@@ -16,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -281,5 +281,5 @@ func isRepetition(stored, watch record.Watch) bool {
 
 // excerpt limits the text of an error, which may contain a target's output.
 func excerpt(text string) string {
-	return fmt.Sprintf("%.500s", strings.ToValidUTF8(text, "?"))
+	return plaintext.Truncate(strings.ToValidUTF8(text, "?"), 500)
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/format/mqsc"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // Read queries a z/OS queue-sharing group for the kinds of data in wanted. Commands are
@@ -250,7 +251,7 @@ func (r *reader) reportUnanswered(code finding.Code, subject string, queries []m
 		if !slices.Contains(r.group.Unanswered, name) {
 			r.group.Unanswered = append(r.group.Unanswered, name)
 		}
-		names = append(names, truncateQuery(name))
+		names = append(names, plaintext.Truncate(name, maxQuotedQuery))
 	}
 	reason := "no response to " + joinFirstFew(names)
 	if text := failureText(err); text != "" {
@@ -268,15 +269,6 @@ func failureText(err error) string {
 		return ""
 	}
 	return err.Error()
-}
-
-// truncateQuery shortens a query for use in a finding.
-func truncateQuery(query string) string {
-	const maxLength = 80
-	if len(query) <= maxLength {
-		return query
-	}
-	return query[:maxLength] + "..."
 }
 
 // joinFirstFew lists the first few names and counts the rest.

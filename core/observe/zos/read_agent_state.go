@@ -10,7 +10,11 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
+
+// maxQuotedQuery is the number of characters of a query that a finding quotes.
+const maxQuotedQuery = 80
 
 // queryAgent returns the agent's notes, holds or history about the named group or member. If
 // the query fails, it adds a finding and returns no rows.
@@ -26,7 +30,7 @@ func (r *reader) queryAgent(language mq.Language, name, query string) []byte {
 // reportInvalid adds a finding for each problem in the response to a query.
 func (r *reader) reportInvalid(language mq.Language, name, query string, problems ...error) {
 	for _, problem := range problems {
-		r.report(finding.New(finding.ResponseInvalid, "%s %s: %s: %v", language, name, truncateQuery(query), problem).About(name))
+		r.report(finding.New(finding.ResponseInvalid, "%s %s: %s: %v", language, name, plaintext.Truncate(query, maxQuotedQuery), problem).About(name))
 	}
 }
 

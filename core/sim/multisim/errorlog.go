@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/sim/ffst"
+	"github.com/mqhk/mqhk/internal/columns"
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
@@ -157,18 +158,10 @@ func (m *Manager) textRecord(entry message, manager string) string {
 	return b.String()
 }
 
-// wrap breaks text at spaces into lines of at most lineWidth bytes. A longer word gets its
+// wrap breaks text at spaces into lines of at most lineWidth columns. A longer word gets its
 // own line.
 func wrap(text string) string {
-	var lines []string
-	for word := range strings.FieldsSeq(text) {
-		if last := len(lines) - 1; last >= 0 && len(lines[last])+1+len(word) <= lineWidth {
-			lines[last] += " " + word
-		} else {
-			lines = append(lines, word)
-		}
-	}
-	return strings.Join(lines, "\n")
+	return strings.Join(columns.Layout{Width: lineWidth}.Fill(strings.Fields(text)), "\n")
 }
 
 // jsonRecord returns a line of AMQERR01.json, with the fields in IBM's order.

@@ -18,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -361,8 +362,5 @@ func formatEvidence(response mq.Response, err error) string {
 		text = strings.TrimSpace(err.Error() + " " + text)
 	}
 	const maxLen = 500
-	if len(text) > maxLen {
-		text = strings.ToValidUTF8(text[:maxLen], "") + " ..."
-	}
-	return text
+	return plaintext.Truncate(text, maxLen)
 }

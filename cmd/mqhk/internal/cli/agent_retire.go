@@ -5,8 +5,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 func (a *app) agentRetireCommand() *cobra.Command {
@@ -31,9 +31,9 @@ notifications about them. See docs/guides/postgresql.md#remove-a-host.`,
 				return err
 			}
 			return a.PrintText(result, func(out *cliutil.Text) {
-				out.Printf("the agent on %s is retired\n", report.Printable(result.Host))
+				out.Printf("the agent on %s is retired\n", plaintext.Escape(result.Host))
 				if len(result.Unattended) > 0 {
-					out.Statusf(cliutil.Warning("warning"), ": no agent looks after %s\n", report.Printable(strings.Join(result.Unattended, ", ")))
+					out.Statusf(cliutil.Warning("warning"), ": no agent looks after %s\n", plaintext.Escape(strings.Join(result.Unattended, ", ")))
 					out.Printf("  Unless cron runs mqhk there, give each target to another agent, or run mqhk target retire NAME.\n")
 				}
 			})

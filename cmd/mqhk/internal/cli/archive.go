@@ -11,7 +11,6 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
 	"github.com/mqhk/mqhk/agent/service"
@@ -19,6 +18,7 @@ import (
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -124,9 +124,9 @@ func writeCopies(out *cliutil.Text, result storeadmin.CopyList, verbose bool) {
 		return
 	}
 	for _, group := range groupUnless(verbose, result.Problems, func(problem string) store.Cause { return result.Causes[problem] }) {
-		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", report.Printable(group[0]))
+		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", plaintext.Escape(group[0]))
 		if len(group) > 1 {
-			out.Printf("  and %d more like it (--verbose lists them); the last: %s\n", len(group)-1, report.Printable(group[len(group)-1]))
+			out.Printf("  and %d more like it (--verbose lists them); the last: %s\n", len(group)-1, plaintext.Escape(group[len(group)-1]))
 		}
 	}
 	if len(result.Copies) == 0 {
@@ -140,8 +140,8 @@ func writeCopies(out *cliutil.Text, result storeadmin.CopyList, verbose bool) {
 		if c := copies[0]; c.Problem == "" {
 			verified += len(copies)
 		} else {
-			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", report.Printable(repeat.Range(copies, copyName)),
-				report.Printable(c.QueueManager), report.Printable(c.Store), report.Printable(groupMessage(copies, func(c storeadmin.Copy) string { return c.Problem })))
+			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", plaintext.Escape(repeat.Range(copies, copyName)),
+				plaintext.Escape(c.QueueManager), plaintext.Escape(c.Store), plaintext.Escape(groupMessage(copies, func(c storeadmin.Copy) string { return c.Problem })))
 		}
 	}
 	out.Table(copyTable(ranges, verbose))
@@ -226,11 +226,11 @@ func writeDocuments(out *cliutil.Text, list storeadmin.CopyList, verbose bool) {
 		table.Row(c.Store, c.Document.Target, cmp.Or(c.Document.QMID, "-"), c.Document.Name, numbers,
 			formatTime(c.Created, time.UTC), humanize.Bytes(sizeOf(versions)), copyState(c))
 		if c.Problem != "" {
-			table.Detailf("%s", report.Printable(c.Problem))
+			table.Detailf("%s", plaintext.Escape(c.Problem))
 		}
 		if verbose {
 			for _, name := range c.Document.Files {
-				table.Detailf("%s", report.Printable(fmt.Sprintf("%s %s: %s", c.Document.Target, c.Document, name)))
+				table.Detailf("%s", plaintext.Escape(fmt.Sprintf("%s %s: %s", c.Document.Target, c.Document, name)))
 			}
 		}
 	}

@@ -6,10 +6,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -62,7 +62,7 @@ func writeAdoption(out *cliutil.Text, result storeadmin.Adoption, applied, verbo
 		out.Printf("dry run: nothing was changed\n")
 	}
 	for _, problem := range result.Problems {
-		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", report.Printable(problem))
+		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", plaintext.Escape(problem))
 	}
 	if len(result.Copies) == 0 {
 		out.Printf("found no copy to adopt\n")

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 const versionHelp = `WHEN is a version number, an age such as 7d, a date or a time, in UTC unless it has
@@ -87,7 +88,7 @@ not be running. The exit status is 3 if a store cannot be listed completely.`,
 
 func writeVersions(out *cliutil.Text, history *service.ConfigurationHistory) {
 	for _, problem := range history.Problems {
-		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", report.Printable(problem))
+		out.Statusf(cliutil.Bad("PROBLEM"), ": %s\n", plaintext.Escape(problem))
 	}
 	var table cliutil.Table
 	table.Row("VERSION", "SAVED (UTC)", "STORE", "QMID", "CHANGES")
@@ -103,7 +104,7 @@ func writeVersions(out *cliutil.Text, history *service.ConfigurationHistory) {
 		out.Printf("no saved configuration of %s was found; only Multiplatforms targets have one, see docs/guides/configbackup.md\n", history.Target)
 	}
 	for _, qmid := range history.OtherQMIDs {
-		out.Printf("Not listed, because they may be of another %s: the versions with --qmid %s\n", history.Target, report.Printable(qmid))
+		out.Printf("Not listed, because they may be of another %s: the versions with --qmid %s\n", history.Target, plaintext.Escape(qmid))
 	}
 }
 
@@ -143,9 +144,9 @@ func writeConfigurationDiff(out *cliutil.Text, diff storeadmin.ConfigurationDiff
 	}
 	out.Printf("\n")
 	for _, c := range diff.Changes {
-		out.Printf("%-7s  %s\n", c.Verdict, report.Printable(c.Object))
+		out.Printf("%-7s  %s\n", c.Verdict, plaintext.Escape(c.Object))
 		if c.Authorities != "" {
-			out.Printf("           %s\n", report.Printable(c.Authorities))
+			out.Printf("           %s\n", plaintext.Escape(c.Authorities))
 		}
 		for _, attribute := range c.Attributes {
 			out.Printf("           %s\n", attribute)
@@ -185,6 +186,6 @@ are printed as comments.
 			return a.PrintText(script, nil) // JSON, or an error
 		}
 		header := fmt.Sprintf("* %s (QMID %.48s), %s", script.Target, script.QMID, script.ConfigurationVersion)
-		return a.PrintScript(report.Printable(header) + "\n" + script.MQSC)
+		return a.PrintScript(plaintext.EscapeASCII(header) + "\n" + script.MQSC)
 	})
 }

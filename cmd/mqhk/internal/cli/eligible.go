@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // eligibleCommand returns "mqhk eligible", which scripts call to ask whether one log
@@ -42,7 +42,7 @@ scripts that delete log extents themselves. See docs/guides/eligible.md.`,
 			if !result.Eligible {
 				verdict = "no"
 			}
-			line := report.Printable(fmt.Sprintf("%s: %s of %s: %s", verdict, result.Segment, result.Target, result.Reason))
+			line := plaintext.Escape(fmt.Sprintf("%s: %s of %s: %s", verdict, result.Segment, result.Target, result.Reason))
 			if err := a.PrintResult(result, func() string { return line + "\n" }); err != nil {
 				return err
 			}

@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -147,7 +148,7 @@ func (a *app) historyList(ctx context.Context, filter ledger.Filter, all bool) e
 	result := map[string]any{"schema": "mqhk.history/v1", "ledger": location, "runs": append([]history.Run{}, runs...)}
 	return a.PrintText(result, func(out *cliutil.Text) {
 		if runs == nil {
-			out.Printf("no runs recorded: there is no ledger in %s\n", report.Printable(location))
+			out.Printf("no runs recorded: there is no ledger in %s\n", plaintext.Escape(location))
 			return
 		}
 		writeHistory(out, runs, idle)
@@ -182,7 +183,7 @@ func historyTable(runs []history.Run) *cliutil.Table {
 		}
 		table.Row(r.ID, r.Mode, outcomeStatus(r.Outcome), duration, cmp.Or(strings.Join(targets, ","), "-"), formatRunResult(r))
 		if r.Trigger != "" {
-			table.Detailf("triggered: %s", report.Printable(r.Trigger))
+			table.Detailf("triggered: %s", plaintext.Escape(r.Trigger))
 		}
 	}
 	return &table
@@ -190,9 +191,9 @@ func historyTable(runs []history.Run) *cliutil.Table {
 
 // formatRunResult formats the last column of the history table.
 func formatRunResult(r history.Run) string {
-	names := report.Printable(cmp.Or(strings.Join(r.Policies, ","), "-"))
+	names := plaintext.Escape(cmp.Or(strings.Join(r.Policies, ","), "-"))
 	if len(r.Tasks) == 1 && r.Scheduled { // an agent starts a run for each task
-		names = report.Printable(r.Tasks[0])
+		names = plaintext.Escape(r.Tasks[0])
 	}
 	counts := r.Counts
 	switch {
@@ -294,27 +295,27 @@ func formatPlanCounts(totals record.Totals) string {
 // decisions, so the usual report would show mostly unknown values.
 func writeRestoreRecord(out *cliutil.Text, rec record.Record, verbose bool) {
 	for _, t := range rec.Targets {
-		result := report.Printable(string(rec.Run.Outcome))
+		result := plaintext.Escape(string(rec.Run.Outcome))
 		if rec.Run.Outcome == record.Unfinished {
 			result = "killed or still running"
 		}
-		out.Printf("RESTORE on %s: %s\n", report.Printable(t.Name), result)
+		out.Printf("RESTORE on %s: %s\n", plaintext.Escape(t.Name), result)
 		rows := make([]restoreRow, len(t.Actions))
 		for i, action := range t.Actions {
 			rows[i] = restoreRow{Store: action.Store, Outcome: string(action.Outcome), Evidence: action.Evidence, displayName: action.Object}
 		}
 		writeRestoreRows(out, rows, verbose)
 		if t.Error != "" {
-			out.Statusf(cliutil.Bad("aborted"), ": %s\n", report.Printable(t.Error))
+			out.Statusf(cliutil.Bad("aborted"), ": %s\n", plaintext.Escape(t.Error))
 		}
 	}
 	reason := ""
 	if len(rec.Targets) > 0 && len(rec.Targets[0].Actions) > 0 {
-		reason = ", " + report.Printable(rec.Targets[0].Actions[0].Reason)
+		reason = ", " + plaintext.Escape(rec.Targets[0].Actions[0].Reason)
 	}
-	out.Printf("run %s%s, %s\n  started %s, finished %s on %s by %s\n", report.Printable(rec.Run.ID), reason, report.Printable(string(rec.Run.Outcome)),
-		report.Printable(inUTC(rec.Run.Started)), report.Printable(cmp.Or(inUTC(rec.Run.Finished), "-")), report.Printable(rec.Run.Host),
-		report.Printable(cmp.Or(rec.Run.User, "an unknown user")))
+	out.Printf("run %s%s, %s\n  started %s, finished %s on %s by %s\n", plaintext.Escape(rec.Run.ID), reason, plaintext.Escape(string(rec.Run.Outcome)),
+		plaintext.Escape(inUTC(rec.Run.Started)), plaintext.Escape(cmp.Or(inUTC(rec.Run.Finished), "-")), plaintext.Escape(rec.Run.Host),
+		plaintext.Escape(cmp.Or(rec.Run.User, "an unknown user")))
 }
 
 // historyVerifyCommand returns "mqhk history verify". The ledger's records form a hash

@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -62,7 +62,7 @@ removes itself (LogManagement=Automatic or Archive) are not in it.`,
 			result := map[string]any{"schema": "mqhk.deletions/v1", "ledger": location, "recorded_since": list.RecordedSince, "deletions": list.Deletions}
 			return a.PrintText(result, func(out *cliutil.Text) {
 				writeDeletions(out, list.Deletions)
-				out.Printf("The ledger in %s begins at %s.\n", report.Printable(location), formatTime(list.RecordedSince, time.UTC))
+				out.Printf("The ledger in %s begins at %s.\n", plaintext.Escape(location), formatTime(list.RecordedSince, time.UTC))
 			})
 		},
 	}
@@ -193,5 +193,5 @@ var formulaStart = lazyregexp.New(`(^|;)([\s"]*[-=+@\x{FF0D}\x{FF1D}\x{FF0B}\x{F
 // Any user of a target can choose the name of a diagnostic file.
 func guardCell(text string) string {
 	oneLine := strings.NewReplacer("\n", `\n`, "\t", `\t`).Replace(text)
-	return formulaStart.ReplaceAllString(report.EscapeLines(oneLine), "$1'$2")
+	return formulaStart.ReplaceAllString(plaintext.EscapeLines(oneLine), "$1'$2")
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/ledger"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // holdCommand returns "mqhk hold" and its subcommands. A hold blocks the deletion of a
@@ -127,7 +127,7 @@ and each ID is printed. A clone keeps its own hold.`,
 			}
 			var lines []string
 			for _, h := range receipt.Lifted {
-				lines = append(lines, report.Printable(fmt.Sprintf("hold %d lifted on %s", h.ID, h.Target)))
+				lines = append(lines, plaintext.Escape(fmt.Sprintf("hold %d lifted on %s", h.ID, h.Target)))
 			}
 			return a.printReceipt(receipt, lines...)
 		},
@@ -136,7 +136,7 @@ and each ID is printed. A clone keeps its own hold.`,
 
 // formatHold formats a hold as one line: ID, target, scope, expiry, reason and author.
 func formatHold(h service.Hold, zone *time.Location) string {
-	return report.Printable(fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)", h.ID, h.Target, holdScope(h), holdEnd(h, zone), h.Reason, h.By, formatTime(h.Since, zone)))
+	return plaintext.Escape(fmt.Sprintf("%d  %s  %s, %s: %s (%s, %s)", h.ID, h.Target, holdScope(h), holdEnd(h, zone), h.Reason, h.By, formatTime(h.Since, zone)))
 }
 
 func holdScope(h service.Hold) string {
@@ -176,9 +176,9 @@ func (a *app) printReceipt(receipt service.Receipt, changes ...string) error {
 		receipt.Ledger = a.Service().LedgerLocation()
 	}
 	return a.PrintText(receipt, func(out *cliutil.Text) {
-		out.Printf("%s\n  recorded in the ledger in %s\n", strings.Join(changes, "\n"), report.Printable(receipt.Ledger))
+		out.Printf("%s\n  recorded in the ledger in %s\n", strings.Join(changes, "\n"), plaintext.Escape(receipt.Ledger))
 		for _, w := range receipt.Warnings {
-			out.Printf("  warning: %s\n", report.Printable(w))
+			out.Printf("  warning: %s\n", plaintext.Escape(w))
 		}
 	})
 }

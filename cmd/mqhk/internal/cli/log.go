@@ -12,7 +12,7 @@ import (
 
 	"github.com/lmittmann/tint"
 
-	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // escapingHandler escapes control characters in log records, so that text from targets
@@ -86,9 +86,9 @@ func escapeAny(v any) slog.Value {
 	return slog.StringValue(escapeText(fmt.Sprintf("%+v", v)))
 }
 
-// escapeText escapes control characters like [report.EscapeLines], except that it writes
+// escapeText escapes control characters like [plaintext.EscapeLines], except that it writes
 // ESC as \u001b instead of \x1b. In colour mode, tint would turn \x1b in a quoted string
 // back into ESC.
 func escapeText(text string) string {
-	return strings.ReplaceAll(report.EscapeLines(text), `\x1b`, `\u001b`)
+	return strings.ReplaceAll(plaintext.EscapeLines(text), `\x1b`, `\u001b`)
 }

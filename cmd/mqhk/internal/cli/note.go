@@ -12,9 +12,9 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 const (
@@ -156,7 +156,7 @@ func (a *app) noteList(ctx context.Context, source service.Source, patterns []st
 func (a *app) printNotes(verb string, receipt service.Receipt, remarks ...string) error {
 	var lines []string
 	for _, n := range receipt.Notes {
-		lines = append(lines, report.Printable(fmt.Sprintf("%s: %d  %s  %s%s (%s, %s)",
+		lines = append(lines, plaintext.Escape(fmt.Sprintf("%s: %d  %s  %s%s (%s, %s)",
 			verb, n.ID, n.Target, strings.TrimSpace(string(n.Kind)+" "+notePosition(n)), colonPrefixed(n.Text), n.By, formatTime(n.At, time.UTC))))
 	}
 	return a.printReceipt(receipt, append(lines, remarks...)...)

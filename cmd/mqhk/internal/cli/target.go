@@ -10,10 +10,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/setup"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 func (a *app) targetCommand() *cobra.Command {
@@ -55,7 +55,7 @@ again, and the standby warns that no target has the active instance.`,
 					out.Printf("The warning that no instance is active ends at the next watch or run that finds an active instance.\n")
 					return
 				}
-				out.Printf("Accepted %s as the log directory of %s.\n", report.Printable(accepted.RealPath), accepted.Target)
+				out.Printf("Accepted %s as the log directory of %s.\n", plaintext.Escape(accepted.RealPath), accepted.Target)
 				for _, other := range accepted.SharedWith {
 					out.Printf("It is also that of %s, whose policies do not protect it from runs on %s.\n", other, accepted.Target)
 				}
@@ -152,7 +152,7 @@ and 0 otherwise.`,
 func writeCheckReport(out *cliutil.Text, r service.CheckReport) {
 	for _, t := range r.Targets {
 		if t.Unresponsive {
-			out.Printf("%s DID NOT RESPOND: its results below are not meaningful.\n", report.Printable(t.Name))
+			out.Printf("%s DID NOT RESPOND: its results below are not meaningful.\n", plaintext.Escape(t.Name))
 		}
 	}
 	for _, t := range r.Targets {
@@ -171,7 +171,7 @@ func writeChecks(out *cliutil.Text, title string, rows []platform.CheckResult) {
 			passed++
 		}
 	}
-	out.Printf("%s: %d of %d checks passed\n", report.Printable(title), passed, len(rows))
+	out.Printf("%s: %d of %d checks passed\n", plaintext.Escape(title), passed, len(rows))
 	table := cliutil.Table{Indent: "  "}
 	for _, row := range rows {
 		level := "required"
@@ -223,7 +223,7 @@ func writeGrants(out *cliutil.Text, title string, rows []platform.CheckResult) {
 	}
 	out.Printf("%s\n", title)
 	for _, text := range commands {
-		out.Printf("  %s\n", report.Printable(text))
+		out.Printf("  %s\n", plaintext.Escape(text))
 	}
 	out.Printf("\n")
 }

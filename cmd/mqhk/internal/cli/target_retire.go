@@ -5,10 +5,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 func (a *app) targetRetireCommand() *cobra.Command {
@@ -69,14 +69,14 @@ from the configuration and use --keep-copies.`,
 
 // writeRetirement writes the state of the target, and the next steps.
 func writeRetirement(out *cliutil.Text, request service.RetireRequest, result service.RetireResult) {
-	name := report.Printable(result.Target)
+	name := plaintext.Escape(result.Target)
 	if request.Undo {
 		out.Printf("%s is not retired. To see what was already deleted: mqhk history deletions --target %[1]s\n", name)
 		return
 	}
 	hasMarks := slices.ContainsFunc(result.Copies, func(d prune.Decision) bool { return !d.DeleteAfter.IsZero() })
 	if hasMarks && result.Unconfirmed != "" {
-		out.Statusf(cliutil.Warning("warning"), ": cannot confirm that %s was deleted: %s\n", name, report.Printable(result.Unconfirmed))
+		out.Statusf(cliutil.Warning("warning"), ": cannot confirm that %s was deleted: %s\n", name, plaintext.Escape(result.Unconfirmed))
 		out.Printf("  If it still exists, it needs these copies: use --keep-copies.\n")
 	}
 	if result.DryRun {
@@ -90,6 +90,6 @@ func writeRetirement(out *cliutil.Text, request service.RetireRequest, result se
 		out.Printf("To delete the marked copies, run this after the grace period: mqhk archive prune %s --apply\n", name)
 	}
 	if result.ConfiguredAt != "" {
-		out.Printf("Now remove it from the configuration, at %s.\n", report.Printable(result.ConfiguredAt))
+		out.Printf("Now remove it from the configuration, at %s.\n", plaintext.Escape(result.ConfiguredAt))
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"io"
 	"log/slog"
 	"os"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -20,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // App is the state of one command line.
@@ -122,7 +124,7 @@ func (a *App) ReportFormat() (report.Format, error) {
 
 // Print writes text to standard output. It escapes control characters, because the
 // text may contain names from files and targets.
-func (a *App) Print(text string) error { return a.write(report.EscapeLines(text)) }
+func (a *App) Print(text string) error { return a.write(plaintext.EscapeLines(text)) }
 
 // PrintScript writes input for another program, which must have no control characters. Except
 // on a terminal, it keeps tabs and text that is not UTF-8.
@@ -166,13 +168,14 @@ func (a *App) PrintText(value any, writeText func(*Text)) error {
 
 // PrintJSON writes value to standard output as JSON.
 func (a *App) PrintJSON(value any) error {
-	encoder := json.NewEncoder(a.Stdout)
+	var encoded strings.Builder
+	encoder := json.NewEncoder(&encoded)
 	encoder.SetIndent("", "  ")
 	encoder.SetEscapeHTML(false)
 	if err := encoder.Encode(value); err != nil {
 		return Failed(fmt.Errorf("writing the result: %w", err))
 	}
-	return nil
+	return a.write(plaintext.EscapeJSON(encoded.String()))
 }
 
 // WriteReport writes the report of a plan or run to standard output. It adds the

@@ -5,8 +5,8 @@ import (
 	"fmt"
 	"syscall"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -96,7 +96,7 @@ func (a *App) ReportError(err error) int {
 			fmt.Fprintln(a.Stderr, exit.err)
 		}
 	default:
-		fmt.Fprintf(a.Stderr, "mqhk: %s\n", report.EscapeLines(exit.err.Error()))
+		fmt.Fprintf(a.Stderr, "mqhk: %s\n", plaintext.EscapeLines(exit.err.Error()))
 	}
 	return exit.code
 }

@@ -10,9 +10,9 @@ import (
 	"github.com/vbauerster/mpb/v8"
 	"github.com/vbauerster/mpb/v8/decor"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/progress"
 )
 
@@ -149,7 +149,7 @@ func (d *barDisplay) add(m *progress.Meter) {
 	started := time.Now()
 	// With a total of 0, mpb leaves it to update to end the bar.
 	bar := d.container.AddBar(0,
-		mpb.PrependDecorators(decor.Name(report.Printable(m.Label), decor.WCSyncWidthR)),
+		mpb.PrependDecorators(decor.Name(plaintext.Escape(m.Label), decor.WCSyncWidthR)),
 		mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return formatProgress(m, s.Current, time.Since(started)) })))
 	bar.SetTotal(m.Total, false)
 	d.bars[m] = bar

@@ -9,7 +9,8 @@ import (
 	"github.com/jedib0t/go-pretty/v6/table"
 	"github.com/jedib0t/go-pretty/v6/text"
 
-	"github.com/mqhk/mqhk/agent/report"
+	"github.com/mqhk/mqhk/internal/columns"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // Text is the text output of a command. It escapes everything that is written to it, so
@@ -22,7 +23,7 @@ type Text struct {
 
 // Printf appends formatted text. Line breaks in the arguments are kept.
 func (t *Text) Printf(format string, args ...any) {
-	t.b.WriteString(report.EscapeLines(fmt.Sprintf(format, args...)))
+	t.b.WriteString(plaintext.EscapeLines(fmt.Sprintf(format, args...)))
 }
 
 // Statusf appends a status, followed by formatted text.
@@ -40,7 +41,8 @@ func (t *Text) Wrapped(indent, message string) {
 	written := t.b.String()
 	line := written[strings.LastIndexByte(written, '\n')+1:]
 	column := text.StringWidthWithoutEscSequences(line)
-	t.b.WriteString(report.WrapMessage(report.Printable(message), column, indent, LineWidth) + "\n")
+	layout := columns.Layout{Width: LineWidth, Start: column, Indent: indent}
+	t.b.WriteString(strings.Join(layout.Wrap(plaintext.Escape(message)), "\n") + "\n")
 }
 
 // String returns the text.
@@ -64,10 +66,6 @@ func Bad(word string) Status { return Status{word, text.FgRed} }
 // Neutral returns a status without colour.
 func Neutral(word string) Status { return Status{word: word} }
 
-// Prose is a table cell that may contain letters outside ASCII. They are escaped in all
-// other cells, so that two different names never look the same.
-type Prose string
-
 // Table is a table without borders. Each row is one line, and columns are separated by at
 // least two spaces.
 type Table struct {
@@ -77,7 +75,7 @@ type Table struct {
 	details map[int][]string // by the number of rows that precede them
 }
 
-// Row adds a row. A cell is a [Status], [Prose] or any value that fmt can print. An empty
+// Row adds a row. A cell is a [Status] or any value that fmt can print. An empty
 // cell stays empty.
 func (t *Table) Row(cells ...any) { t.rows = append(t.rows, cells) }
 
@@ -127,17 +125,14 @@ func (t *Text) Table(content *Table) {
 
 // cell returns a value as one escaped line.
 func (t *Text) cell(value any) string {
-	switch v := value.(type) {
-	case Status:
-		if t.colour && v.colour != text.Reset {
-			return v.colour.EscapeSeq() + report.Printable(v.word) + text.Reset.EscapeSeq()
-		}
-		return report.Printable(v.word)
-	case Prose:
-		return report.EscapeLines(strings.ReplaceAll(string(v), "\n", " "))
-	default:
-		return report.Printable(fmt.Sprint(v))
+	status, isStatus := value.(Status)
+	if !isStatus {
+		return plaintext.Escape(fmt.Sprint(value))
 	}
+	if t.colour && status.colour != text.Reset {
+		return status.colour.EscapeSeq() + plaintext.Escape(status.word) + text.Reset.EscapeSeq()
+	}
+	return plaintext.Escape(status.word)
 }
 
 // CommonZone returns the time zone of the times if they all have the same, and otherwise

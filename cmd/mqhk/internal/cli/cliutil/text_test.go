@@ -8,17 +8,18 @@ import (
 
 // Colour does not change the alignment, and cells cannot add lines or escape sequences.
 func TestTable(t *testing.T) {
+	t.Setenv("LC_ALL", "C.UTF-8")
 	table := Table{Indent: " "}
 	table.Row("NAME", "STATE", "TEXT")
 	table.Row("a\x1b[2J", Bad("failed"), "")
 	table.Detailf("a long %s", "detail\nline")
 	table.Row("", "", "")
-	table.Row("é\n", Good("ok\a"), Prose("é\x1b\nx"))
+	table.Row("監査\n", Good("ok\a"), "é\x1b\nx")
 	const want = ` NAME      STATE   TEXT
  a\x1b[2J  <failed>
      a long detail line
 
- \xe9      [ok\x07>  é\x1b x
+ 監査      [ok\x07>  é\x1b x
 `
 	for colour, codes := range map[bool]*strings.Replacer{
 		false: strings.NewReplacer("<", "", "[ok", "ok", ">", ""),

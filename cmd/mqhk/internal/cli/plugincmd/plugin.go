@@ -96,10 +96,10 @@ func writeList(out *cliutil.Text, list []registry.Entry) {
 		path := p.Path
 		// Names and paths of third-party files are untrusted, so quote unusual ones.
 		if !p.IsScript && sdk.CheckName(name) != "" || !shell.Printable(name) {
-			name = strconv.QuoteToASCII(name)
+			name = strconv.Quote(name)
 		}
 		if !shell.Printable(path) {
-			path = strconv.QuoteToASCII(path)
+			path = strconv.Quote(path)
 		}
 		state := cliutil.Bad(string(p.State))
 		if p.State == registry.BuiltIn || p.State == registry.Locked || p.State == registry.Ready {
@@ -109,7 +109,7 @@ func writeList(out *cliutil.Text, list []registry.Entry) {
 		if p.IsScript {
 			version = "script"
 		}
-		table.Row(name, version, state, cmp.Or(p.SHA256, "-"), cliutil.Prose(path))
+		table.Row(name, version, state, cmp.Or(p.SHA256, "-"), path)
 		if p.Reason != "" {
 			table.Detailf("%s", p.Reason)
 		}
@@ -157,7 +157,7 @@ func writeDescription(out *cliutil.Text, description sdk.Description, hash strin
 		out.Printf("\nconfig {    # %s\n", description.Schema.Doc)
 		table := cliutil.Table{Indent: "  "}
 		for _, f := range description.Schema.Fields {
-			table.Row(f.Name, cliutil.Prose(fmt.Sprintf("# %s%s: %s", f.Kind, formatFieldConstraints(f), f.Doc)))
+			table.Row(f.Name, fmt.Sprintf("# %s%s: %s", f.Kind, formatFieldConstraints(f), f.Doc))
 		}
 		out.Table(&table)
 		out.Printf("}\n")

@@ -9,9 +9,9 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -117,7 +117,7 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 }
 
 // comment returns text, which may come from another host, as one comment line.
-func comment(text string) string { return "# " + report.Printable(text) + "\n" }
+func comment(text string) string { return "# " + plaintext.EscapeUTF8(text) + "\n" }
 
 // hasValidNames reports whether a configuration can contain the names of the target and
 // its members.

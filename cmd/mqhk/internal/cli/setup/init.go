@@ -338,7 +338,7 @@ func writeColumns(out *cliutil.Text, rows [][]string) {
 	for _, row := range rows {
 		cells := make([]any, len(row))
 		for i, cell := range row {
-			cells[i] = cliutil.Prose(cell)
+			cells[i] = cell
 		}
 		table.Row(cells...)
 	}

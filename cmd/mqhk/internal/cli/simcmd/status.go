@@ -41,7 +41,7 @@ func writeStatus(out *cliutil.Text, status sim.Status) {
 
 // addRow adds a row with a label and formatted text.
 func addRow(t *cliutil.Table, label, format string, args ...any) {
-	t.Row(label, cliutil.Prose(fmt.Sprintf(format, args...)))
+	t.Row(label, fmt.Sprintf(format, args...))
 }
 
 func managerTable(status sim.Status, m sim.ManagerStatus) *cliutil.Table {
@@ -62,7 +62,7 @@ func managerTable(status sim.Status, m sim.ManagerStatus) *cliutil.Table {
 	}
 	switch {
 	case m.Problem != "":
-		t.Row(cliutil.Bad("problem"), cliutil.Prose(m.Problem))
+		t.Row(cliutil.Bad("problem"), m.Problem)
 	case m.ZOS != nil:
 		addZOS(t, m.ZOS)
 	default:
