@@ -98,7 +98,7 @@ func addNextCommands(d *document, o overview, options Options) {
 		if !ok {
 			return
 		}
-		d.addParagraph(plain(fmt.Sprintf("Policy %s is in mode plan. This edit lets it make changes on %s, and on no other target.", plan.Policy, plan.Name)))
+		d.addParagraph(plain(fmt.Sprintf("Policy %s is in mode plan. This edit lets it make changes on %s. It changes the mode of no other target.", plan.Policy, plan.Name)))
 		d.addInstructions(plan.ModeInstructions)
 		suggest("after that edit", append(inv.selection("run", []string{plan.Name}), "--apply")...)
 	default:

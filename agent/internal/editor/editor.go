@@ -1,6 +1,6 @@
 // Package editor turns the edits that mqhk advises into instructions for an operator: the target
 // blocks to add or replace, with their policies and files. All advice to change a task's setting
-// goes through [Editor.Plan], so that it changes no other target, and leaves the configuration valid.
+// goes through [Editor.Plan], so that it changes the settings of no other target, and leaves the configuration valid.
 // The package changes no file.
 package editor
 
@@ -130,6 +130,10 @@ func (e Editor) Plan(r Request) (Plan, error) {
 		lines = append(lines, fmt.Sprintf(`Without a recovery_window, no log of %s is deleted. "16d" keeps the log of all backups of the last 16 days, `+
 			`and needs room for 18 days of log. If you never roll a backup forward, write "0s" instead: every backup without a note then loses its log. `+
 			"If a script cleans this log, first read docs/guides/going-live.md.", r.Target.Name))
+	}
+	if slices.ContainsFunc(plan.Changes, Change.startsDeletingFiles) {
+		lines = append(lines, fmt.Sprintf("If other queue managers are on the host of %s, mqhk then deletes their old FDC and trace files too, "+
+			"because they share those directories.", r.Target.Name))
 	}
 	if len(instances) > 1 {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
@@ -450,6 +454,20 @@ func (c Change) inBlock() policies.Change {
 		return policies.Change{Setting: c.Setting, Value: c.Value}
 	}
 	return policies.Change{Task: c.Task.Name, Setting: c.Setting, Value: c.Value}
+}
+
+// startsDeletingFiles reports whether the change puts a task that may delete files in mode apply.
+// Such a task cleans directories that belong to the host, and not to the target.
+func (c Change) startsDeletingFiles() bool {
+	if c.Setting != "mode" || c.Value != finding.Set("mode", string(policies.Apply)).Value {
+		return false
+	}
+	isForAllTasks := c.inBlock().Task == ""
+	return slices.ContainsFunc(c.Policy.Tasks, func(t policies.Task) bool {
+		followsBlock := isForAllTasks && c.Policy.ModeOf(t) == policies.Plan && !c.Policy.SetsModePlan(t)
+		goesLive := t.Name == c.Task.Name || followsBlock
+		return goesLive && t.Matches(c.Target) && t.Allow.Has(policies.Capability{Kind: policies.AllowDeleteFile})
+	})
 }
 
 // isOnlyWindow reports whether the recovery_window of a target block has the effect of a change.
