@@ -88,7 +88,7 @@ func TestStatusIsReported(t *testing.T) {
 	}{
 		"in force":          {"newest", "required", "", nil, true, true},
 		"off":               {"newest", "off", "", []string{"none, because the plugins block has sandbox", open}, false, true},
-		"without Landlock":  {"abi-0", "required", "", []string{"the sandbox is required", "the kernel has no Landlock"}, false, false},
+		"without Landlock":  {"abi-0", "required", "", []string{"there is no sandbox", "the kernel has no Landlock", "even in a dry run"}, false, false},
 		"further directory": {"newest", "required", `read = ["/opt/example"]`, []string{"it may also read /opt/example"}, true, true},
 		"network":           {"newest", "required", "network = true", []string{"open to the network"}, false, true},
 	} {
@@ -119,6 +119,60 @@ func TestStatusIsReported(t *testing.T) {
 			}
 		})
 	}
+}
+
+// By default, a system without a sandbox executes nothing of a script or plugin, and runs all other
+// tasks. Each refusal has the line that ends it.
+func TestWithoutSandbox(t *testing.T) {
+	t.Parallel()
+	s := newSite(t, newest)
+	trace := s.dir + "/home/executed"
+	s.usePlugin(orders{Excess: "none"}.String())
+	s.landlock = "abi-0"
+	s.write("plugins/check", "#!/bin/sh\necho > "+trace+"\necho OK\n", 0o755)
+	s.write("plugins/mqhk-plugin-other", "#!/bin/sh\necho > "+trace+"\n", 0o755)
+	const config = `plugins {
+  directory = "../plugins"
+  %s
+}
+policy "own" {
+  extends         = "conservative"
+  mode            = "apply"
+  recovery_window = "0s"
+  task "script" "check" {
+    targets = ["*/*"]
+    config { command = ["check"] }
+  }
+  task "hostile" "plugin" {
+    targets = ["*/*"]
+    config { orders = %q }
+  }
+}`
+	configure := func(line string) {
+		s.write("mqhk.d/own.hcl", fmt.Sprintf(config, line, orders{Excess: "none"}.String()), 0o600)
+	}
+	configure("")
+	const line = `sandbox = "off"`
+	for _, command := range []string{
+		"plugin list", "plugin describe hostile", "plugin lock other", "plugin check plugins/check", "plugin check plugins/mqhk-plugin-other",
+		"target check", "plan", "run", "status",
+	} {
+		_, output := s.run(strings.Fields(command)...)
+		s.want(output, line, "even in a dry run")
+	}
+	s.mustRun("policy", "validate")
+	_, output := s.run("run", "--apply")
+	s.want(output, "saved 1 document (configuration)")
+	if _, err := os.Stat(trace); err == nil {
+		t.Fatal("a program was executed without a sandbox")
+	}
+
+	configure(line)
+	if _, output := s.run("plan"); strings.Contains(output, "task-failed") {
+		t.Errorf("a task fails with %s: %s", line, output)
+	}
+	_, err := os.Stat(trace)
+	must(t, err)
 }
 
 func TestFurtherDirectory(t *testing.T) {

@@ -50,7 +50,7 @@ func (r *Registry) SandboxFor(name string) (*sandbox.Policy, error) {
 	}
 	err := sandbox.Check()
 	if errors.As(err, new(*sandbox.UnavailableError)) {
-		return nil, fmt.Errorf(`the sandbox is required, but %w; to run %s without one, set sandbox = "off"`, err, name)
+		return nil, fmt.Errorf("%s is not started, because there is no sandbox: %w. %s", name, err, r.sandboxOffAdvice())
 	}
 	if err != nil {
 		return nil, err
@@ -66,6 +66,16 @@ func (r *Registry) SandboxFor(name string) (*sandbox.Policy, error) {
 		return nil, fmt.Errorf("%s is not started, because %w", name, err)
 	}
 	return policy, nil
+}
+
+// sandboxOffAdvice says how to do without the sandbox, and what that risks.
+func (r *Registry) sandboxOffAdvice() string {
+	edit := "write `sandbox = \"off\"` in the plugins block at " + r.Settings.At.String()
+	if r.Settings.At.Line == 0 {
+		edit = "add `plugins { sandbox = \"off\" }` to the configuration"
+	}
+	return "If you trust all your scripts and third-party plugins, " + edit +
+		". They can then do anything that mqhk's user can, such as delete log, even in a dry run"
 }
 
 // checkReadable returns an error if a policy would let a program read what is private.
