@@ -187,6 +187,8 @@ func (t logTask) copyState(store Store) copyState {
 		return copyState{"no log", ", except for a note", true}
 	case !t.needsStore():
 		return copyState{"no log", ", except for a note, or if LogManagement in qm.ini is not Manual", true}
+	case lacksEncryption(store):
+		return copyState{amount: "no log", explanation: `, because the store has neither "encryption_identity" nor encryption = "none"; see docs/guides/stores.md#encrypt-copies`}
 	case t.lacksLibrary(store):
 		return copyState{amount: "no log", explanation: `, because the store has no "library"; see docs/platforms/ssh.md#ibm-i`}
 	case t.Unsaved != recovery.SaveUnsaved:
@@ -196,6 +198,12 @@ func (t logTask) copyState(store Store) copyState {
 		state.explanation = " once the task is in mode apply" + state.explanation
 	}
 	return state
+}
+
+func lacksEncryption(store Store) bool {
+	_, hasKey := store.Settings.find("encryption_identity")
+	_, optsOut := store.Settings.find("encryption")
+	return store.Kind == "s3" && !hasKey && !optsOut
 }
 
 func (t logTask) lacksLibrary(store Store) bool {

@@ -156,6 +156,7 @@ type Store struct {
 	// Library is the IBM i library for the save files through which receivers
 	// are copied. Queue managers may share it.
 	Library string
+	File    string // the configuration file with the store's block, for advice
 }
 
 // Clock is the time of a simulated target, which passes only when it is advanced.

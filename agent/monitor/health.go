@@ -208,7 +208,8 @@ func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
-	isExplained := t.Error != "" || t.CutShortBy != "" || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked()
+	isExplained := t.Error != "" || t.CutShortBy != "" || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked() ||
+		t.Totals.Waiting > 0 // for a store
 	var unsuccessful []record.Action
 	for _, a := range t.Actions {
 		isRunning := func(f finding.Finding) bool { return f.WaitsForCommand() && f.Object == a.Object }

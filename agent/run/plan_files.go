@@ -101,7 +101,10 @@ func (r *runner) completeFileActions(ctx context.Context, j job, files fileScope
 	if len(plan.Actions) == 0 {
 		return nil, nil
 	}
-	plan.Actions = sdk.Expand(plan.Actions) // some may be removed
+	plan.Actions = sdk.Expand(plan.Actions)                    // some may be removed
+	if r.storeChecker(j).LacksEncryption(r.documentStore(j)) { // the round reports it
+		removeFiles(plan, pathsOf(*plan, sdk.KindSaveDocument))
+	}
 	responses := map[mq.Query]mq.Response{}
 	for i, a := range plan.Actions {
 		if !guard.IsFileAction(a.Kind) {
@@ -147,7 +150,7 @@ func (r *runner) honourOtherTasks(ctx context.Context, j job, plan *sdk.Plan, ca
 		if err != nil {
 			return err
 		}
-		if kept := restrictFileDeletes(plan, deletedPaths(other)); kept > 0 {
+		if kept := restrictFileDeletes(plan, pathsOf(other, sdk.KindDeleteFile)); kept > 0 {
 			plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.DeletionSkipped,
 				"task %s/%s of %s keeps %s of this host; a file is deleted only when no task of the host keeps it",
 				t.Policy, t.Name, t.Target, humanize.Count(kept, "more file")))
@@ -241,11 +244,12 @@ func (j job) hostManagers(ctx context.Context, dataDir string, cache *querycache
 	return all
 }
 
-func deletedPaths(plan sdk.Plan) map[string]bool {
+// pathsOf returns the files that the plan's actions of one kind name.
+func pathsOf(plan sdk.Plan, kind sdk.Kind) map[string]bool {
 	paths := map[string]bool{}
 	for _, a := range plan.Actions {
 		for _, f := range a.Files {
-			if isFileDelete(a) {
+			if a.Kind == kind {
 				paths[mq.JoinPath(a.Directory, f.Name)] = true
 			}
 		}
@@ -278,7 +282,7 @@ func keepProtectedFiles(j job, files fileScope, plan *sdk.Plan) {
 // restrictFileDeletes keeps all files but the permitted paths, and returns how many it took out of
 // the plan. They are not saved either, because every run would repeat that.
 func restrictFileDeletes(plan *sdk.Plan, permitted map[string]bool) int {
-	kept := deletedPaths(*plan)
+	kept := pathsOf(*plan, sdk.KindDeleteFile)
 	for path := range permitted {
 		delete(kept, path)
 	}

@@ -43,6 +43,8 @@ func (r *runner) newRound(ctx context.Context, j job, p proposal, checked guard.
 	var ofStore []finding.Finding
 	if slices.ContainsFunc(plan.Actions, isArchive) {
 		ofStore = r.storeChecker(j).PlanFindings(ctx, plan)
+	} else if name := r.storeForCopies(j, round); r.storeChecker(j).LacksEncryption(name) { // report it before a disk depends on it
+		ofStore = []finding.Finding{r.storeChecker(j).EncryptionFinding(name)}
 	}
 	if finding.Has(ofStore, finding.StoreUnusable) && !checked.IsBlocked() {
 		round.Waiting, round.BytesWaiting = storecheck.DeletesAwaitingArchive(plan)
@@ -70,6 +72,17 @@ func (r *runner) newRound(ctx context.Context, j job, p proposal, checked guard.
 
 func (o Options) storeChecker(j job) storecheck.Checker {
 	return storecheck.Checker{Env: o.Env, Task: j.guarded(), Copying: j.copying}
+}
+
+// storeForCopies returns the store to which the job may copy segments or documents, or "".
+func (r *runner) storeForCopies(j job, round account.Round) string {
+	switch {
+	case j.task.UsesStrategy() && !round.NoLog && !j.traits().Migrates:
+		return j.task.Store
+	case slices.Contains(j.kinds, sdk.KindSaveDocument):
+		return r.documentStore(j)
+	}
+	return ""
 }
 
 // completeFindings returns the distinct findings of some lists with the target's name and their

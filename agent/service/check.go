@@ -363,6 +363,9 @@ func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, lo
 	} else if block.Path != "" && len(logDirs) > 0 {
 		checks = append(checks, platform.CheckDirectory(label, block.Path, platform.ForSave, platform.ForRestore))
 	}
+	if err := checkEncryption(backend); err != nil && len(logDirs) > 0 {
+		checks = append(checks, checkResult(label+" takes new copies", err, platform.ForSave))
+	}
 	for _, dir := range logDirs {
 		if local, ok := backend.(store.Local); ok && dir != "" && !block.SameFilesystem {
 			checks = append(checks, checkResult(label+" is on a different file system from the log in "+dir, local.CheckLog(dir), platform.ForSave))

@@ -110,6 +110,7 @@ func (s *Service) checkTasks(ctx context.Context, plugins *registry.Registry, co
 	if len(diagnostics) > 0 {
 		return InvalidError(diagnostics)
 	}
+	s.warnOfUnencryptedStores(config)
 	for _, name := range scriptNames(config.Policies) { // like a plugin, it need not be installed where policies are written
 		if _, err := plugins.Program(name); err != nil {
 			s.Log.Warn("the script cannot run on this machine", "script", name, "err", err)

@@ -26,6 +26,9 @@ const (
 	externalKind  = "external" // segments are saved outside mqhk
 )
 
+// noEncryption is the only value of "encryption" in a store block.
+const noEncryption = "none"
+
 const commandStoreDoc = "Your own commands archive, verify and restore segments. Each is a list of an absolute program path " +
 	"and arguments, run without a shell. An exit status other than 0 is a failure.\n\n" +
 	"Arguments may contain `{key}` (a name for the copy that is safe as a file name), `{queue_manager}`, `{library}`, " +
@@ -64,6 +67,8 @@ func storeSchemas() map[string]schema.Schema {
 			{Name: "allow_http", Kind: schema.Bool, Doc: "Allow an `http://` endpoint, whose traffic others can read and modify."},
 			{Name: "timeout", Kind: schema.Duration, Default: s3store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
 				Doc: "Time without progress after which a request fails. A request is tried up to three times, but a server that does not respond to a read is not contacted for 30 seconds."},
+			{Name: "encryption", Kind: schema.String, OneOf: []string{noEncryption},
+				Doc: "Take new copies without `encryption_identity`. Whoever can read the bucket can then read the messages in them."},
 			compress, localRate, library, identity, recipients, grace,
 		}},
 		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{
@@ -99,7 +104,7 @@ func newStores(checksums store.Ledger, measure store.MeasureFunc, blocks ...poli
 			return nil, nil, err
 		}
 		stores[block.Name] = backend
-		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library")}
+		infos[block.Name] = connect.Store{Kind: block.Kind, Library: settings.String("library"), File: block.At.File}
 	}
 	return stores, infos, nil
 }
@@ -122,12 +127,16 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"), Ledger: checksums,
 		})
 	case s3Kind:
+		requiresKey := settings.String("encryption") != noEncryption
+		if !requiresKey && keys != nil {
+			return nil, fmt.Errorf(`store %s: encryption = "none" contradicts "encryption_identity"; remove the line encryption = "none"`, block.Name)
+		}
 		return s3store.New(s3store.Config{
 			Endpoint: settings.String("endpoint"), AllowHTTP: settings.Bool("allow_http"), Timeout: settings.Duration("timeout"),
 			Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
 			AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
 			CAFile: policies.ResolvePath(block.Settings.Dir(), settings.String("ca_file")),
-		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace, Ledger: checksums})
+		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, RequiresKey: requiresKey, Rate: rate, GracePeriod: grace, Ledger: checksums})
 	}
 	return dirstore.New(dirstore.Config{
 		Name: block.Name, Path: block.Path, SameFilesystem: block.SameFilesystem, Compress: compress, Keys: keys, Rate: rate, GracePeriod: grace,
@@ -141,6 +150,28 @@ func parseKeys(block policies.Store, settings schema.Value) (*store.Keys, error)
 		return nil, fmt.Errorf("store %s: %w", block.Name, err)
 	}
 	return keys, nil
+}
+
+// checkEncryption returns an error with advice if a store takes no new copies for lack of a key.
+func checkEncryption(backend store.Store) error {
+	catalog, ok := backend.(store.Catalog)
+	if !ok {
+		return nil
+	}
+	if err := catalog.CheckEncryption(); err != nil {
+		return fmt.Errorf(`%w; give the store an encryption_identity, or set encryption = "none"; see docs/guides/stores.md#encrypt-copies`, err)
+	}
+	return nil
+}
+
+// warnOfUnencryptedStores logs each store that takes no new copies for lack of a key.
+func (s *Service) warnOfUnencryptedStores(config *policies.Configuration) {
+	stores, _, _ := newStores(nil, nil, config.Stores...) // policies.Load has reported any error
+	for _, block := range config.Stores {
+		if err := checkEncryption(stores[block.Name]); err != nil {
+			s.Log.Warn("the store takes no new copies", "store", block.Name, "err", err)
+		}
+	}
 }
 
 // newStateStore returns the built-in store for documents, or nil if there is no state

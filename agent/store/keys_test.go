@@ -112,6 +112,23 @@ func TestKeyRotation(t *testing.T) {
 	assertErrorIs(t, err, ErrNoKey)
 }
 
+// A store that requires a key and has none writes no content, whoever asks. Its copies stay usable.
+func TestRequiresKey(t *testing.T) {
+	files := crashtest.New()
+	old := put(t, newStoreOn(files), extent("S0000001.LOG"), Metadata{}, []byte("content"))
+	before, err := copyFiles(files)
+	must(t, err)
+	repo := newStoreOn(files, func(config *Config) { config.RequiresKey = true })
+	_, err = repo.Put(t.Context(), extent("S0000002.LOG"), Metadata{}, strings.NewReader("content"))
+	assertErrorIs(t, err, ErrUnencrypted)
+	_, err = saveDocument(t, repo, DocumentID{"configuration", "QM1", "QMID"})
+	assertErrorIs(t, err, ErrUnencrypted)
+	if after, _ := copyFiles(files); !slices.Equal(after, before) {
+		t.Errorf("the store has the files %v, want %v", after, before)
+	}
+	must(t, repo.Verify(t.Context(), old))
+}
+
 // Without its key, a copy is not verified, replaced, marked as damaged or pruned, and the
 // query for the copies fails, which blocks deletion.
 func TestWrongOrMissingKey(t *testing.T) {

@@ -45,6 +45,8 @@ type Config struct {
 	Compress bool
 	// Keys enables encryption and authentication if Backend is nil.
 	Keys *Keys
+	// RequiresKey makes a repository without Keys refuse new copies and documents with [ErrUnencrypted].
+	RequiresKey bool
 	// Sequential allows only one Backend.Write at a time.
 	Sequential bool
 	// Form is the kind of content that Put assumes if its Metadata names none: the
@@ -77,6 +79,7 @@ type Repository struct {
 	storage       storage
 	backend       Backend
 	keys          *Keys
+	requiresKey   bool
 	ledger        Ledger        // may be nil
 	writeSlots    chan struct{} // semaphore for Backend.Write
 	defaultForm   Form
@@ -117,7 +120,7 @@ func newRepository(config Config, storage storage) *Repository {
 	r := &Repository{
 		name: config.Name, path: config.Path, storage: storage, backend: config.Backend, keys: config.Keys, ledger: config.Ledger,
 		writeSlots: make(chan struct{}, maxConcurrentPuts), defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
-		fullSpeed: config.FullSpeed, gracePeriod: config.GracePeriod, checkLog: config.CheckLog, now: config.Now,
+		fullSpeed: config.FullSpeed, gracePeriod: config.GracePeriod, checkLog: config.CheckLog, now: config.Now, requiresKey: config.RequiresKey,
 	}
 	r.localLimiter = r.remoteLimiter
 	if r.remoteLimiter == nil && !config.FullSpeed {
@@ -603,6 +606,9 @@ func (r *Repository) put(ctx context.Context, m Manifest, opts WriteOptions, src
 // writeContent waits until the concurrency limit allows another write, and then passes
 // the content to the backend.
 func (r *Repository) writeContent(ctx context.Context, m *Manifest, opts WriteOptions, src io.Reader) error {
+	if err := r.CheckEncryption(); err != nil {
+		return err
+	}
 	defer stall.Pause(ctx)() // waiting for other copies is no fault
 	release, err := acquireSlot(ctx, r.writeSlots)
 	if err != nil {

@@ -119,6 +119,9 @@ type Catalog interface {
 	ReadLog(ctx context.Context, dst io.Writer, content io.Reader, logPath string) error
 	// HasKey reports whether the store encrypts and authenticates its copies.
 	HasKey() bool
+	// CheckEncryption returns ErrUnencrypted if the store takes no new copies or documents for
+	// lack of a key. Those that it has can still be read, verified and pruned.
+	CheckEncryption() error
 	// Adopt verifies an unauthenticated copy and authenticates its manifest, unless the
 	// ledger contradicts it.
 	Adopt(ctx context.Context, c recovery.Copy) error
@@ -269,6 +272,8 @@ var (
 	ErrSameFilesystem = errors.New("the store is on the same file system as the log; move it to another file system")
 	// ErrInsecureMode reports that users other than the owner can access the store.
 	ErrInsecureMode = errors.New("the store is accessible to other users, but segments contain message data")
+	// ErrUnencrypted reports that a store has no key, and that the site has not chosen to do without one.
+	ErrUnencrypted = errors.New("the copies would not be encrypted, and can contain messages and passwords")
 	// ErrIrregularFile reports a symbolic link, device or other special file in the
 	// store.
 	ErrIrregularFile = errors.New("not a regular file or directory")

@@ -136,6 +136,14 @@ func (r *Repository) rewrite(ctx context.Context, segment lockedSegment, m check
 // HasKey implements [Catalog].
 func (r *Repository) HasKey() bool { return r.keys != nil }
 
+// CheckEncryption implements [Catalog].
+func (r *Repository) CheckEncryption() error {
+	if r.requiresKey && r.keys == nil {
+		return ErrUnencrypted
+	}
+	return nil
+}
+
 // AcceptUnauthenticated implements [Catalog].
 func (r *Repository) AcceptUnauthenticated() Catalog {
 	view := *r

@@ -245,6 +245,7 @@ func BenchmarkPlanLargeStore(b *testing.B) {
 		for kind, settings := range map[string]string{"directory": directoryStore(path), "s3": fmt.Sprintf(`kind = "s3"
 			endpoint = %q
 			allow_http = true
+			encryption = "none"
 			bucket = %q
 			prefix = %q
 			access_key = env("ACCESS_KEY")

@@ -64,6 +64,8 @@ func (c Checker) Findings(ctx context.Context, logPath string) []finding.Finding
 		return noStore("the task names no store; an apply would archive nothing, and delete only segments that need no copy")
 	case !ok:
 		return noStore("store %s is not configured; an apply would archive nothing, and delete only segments that need no copy", name)
+	case c.LacksEncryption(name):
+		return []finding.Finding{c.EncryptionFinding(name)}
 	case c.Task.Driver.Traits().UsesSaveFiles && settings.Library == "":
 		return oneFinding(finding.StoreUnusable, "store %s names no library for save files, which are needed to read a receiver; set \"library\" in its block", name)
 	}
