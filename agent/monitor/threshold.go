@@ -17,12 +17,15 @@ func ParseThreshold(text string) (Threshold, error) {
 	return Threshold(text), nil
 }
 
-// Includes reports whether a state counts as a failure.
+// Includes reports whether a state counts as a failure. The state unknown is no better than a warning.
 func (t Threshold) Includes(state State) bool {
+	if state == Unknown {
+		state = Warning
+	}
 	return t != "never" && state.Compare(State(t)) <= 0
 }
 
 // ReachedBy reports whether the health of a target in a run counts as a failure.
 func (t Threshold) ReachedBy(rec record.Record) bool {
-	return t.Includes(OfTasks(rec.DryRun, rec.Targets...).State)
+	return len(rec.Targets) > 0 && t.Includes(OfTasks(rec.DryRun, rec.Targets...).State)
 }

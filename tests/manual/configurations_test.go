@@ -171,7 +171,7 @@ var (
 // use runs commands that read the configuration, open the ledger and the stores, and connect
 // to the targets and channels. They may fail only because a server or MQ is not there.
 func (s *exampleSite) use() {
-	lines := []string{"policy validate", "plan", "run", "status", "hold list"}
+	lines := []string{"policy validate", "plan", "run", "status --fail-on critical", "hold list"} // an example may leave a target without a task
 	if strings.Contains(s.example, `notify "`) {
 		lines = append(lines, "notify test")
 	}

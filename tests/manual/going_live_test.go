@@ -15,7 +15,7 @@ import (
 
 const (
 	policyFile     = "mqhk.d/policy.hcl"
-	monitorCommand = "mqhk status --max-age 26h --fail-on warning"
+	monitorCommand = "mqhk status --max-age 26h"
 )
 
 // cronSite has the linear logs QM1 and QM2, which a script cleans, and the circular log WEB1.

@@ -77,7 +77,7 @@ Your scripts and Prometheus alerts can match on the code. [CHANGELOG.md](../../C
 | Severity | Meaning |
 | --- | --- |
 | critical | MQ has stopped working or soon will, a recovery would fail, or housekeeping cannot proceed. The exit code is 3. |
-| warning | Act within days. The exit code is 3 only with ` + "`--fail-on warning`" + `. |
+| warning | Act within days. The exit code of ` + "`mqhk status`" + ` is 3. That of a plan or run is 3 only with ` + "`--fail-on warning`" + `. |
 | info | No action is needed. |
 
 The severity says only how urgently you must act. Whether a finding blocks deletion is a separate property. This page gives the usual severity of each code, and says whether the code usually blocks deletion. If your report differs from this page, follow the report: it also has the remedy for your case.

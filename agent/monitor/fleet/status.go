@@ -21,7 +21,7 @@ import (
 type Status struct {
 	Schema   string         `json:"schema"`
 	Time     time.Time      `json:"time,omitzero"`
-	State    monitor.State  `json:"state"`    // of mqhk and all targets; unknown if no task or agent has run
+	State    monitor.State  `json:"state"`    // of mqhk and all targets; never better than that of the worst target
 	Findings []Finding      `json:"findings"` // those that are not about one target
 	Agents   []ledger.Agent `json:"agents"`
 	Targets  []*Target      `json:"targets"` // worst first; empty if the ledger could never be read
@@ -120,8 +120,11 @@ func (s *Status) Add(findings ...finding.Finding) {
 	if len(s.Targets) > 0 {
 		deciding = slices.Concat(deciding, s.Targets[0].Findings)
 	}
-	hasRun := slices.ContainsFunc(s.Targets, func(t *Target) bool { return t.State != monitor.Unknown })
-	s.State = stateOf(deciding, hasRun || len(s.Agents) > 0)
+	hasRun := len(s.Agents) > 0
+	if len(s.Targets) > 0 { // a running agent is no evidence for them
+		hasRun = s.Targets[0].State != monitor.Unknown
+	}
+	s.State = stateOf(deciding, hasRun)
 }
 
 // evaluate returns the health of all targets, worst first.

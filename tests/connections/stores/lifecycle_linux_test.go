@@ -194,7 +194,7 @@ func (s *site) checkOutage(repair func()) {
 	defer repair()
 	s.writeLog()
 	s.fail("run --target QM1 --apply")
-	s.match(s.fail("status"), `store "?vault`)
+	s.match(s.fail("status --fail-on critical"), `store "?vault`)
 	s.fail("archive verify QM1")
 	s.checkOtherTarget()
 	s.must("archive restore QM2 --for media --dry-run")

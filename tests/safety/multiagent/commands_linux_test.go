@@ -83,7 +83,7 @@ func TestCommands(t *testing.T) {
 	if s.pending("QM0") != extentsPerRound {
 		t.Error("a hold from another host was ignored")
 	}
-	s.mqhk(two, "status", true, "case-4711")
+	s.mqhk(two, "status QM0", true, "case-4711")
 	s.mqhk(two, "history verify", true, "")
 
 	const wrongHost = `REMOTE is on host "another-host.example"`

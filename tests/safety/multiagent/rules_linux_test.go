@@ -144,7 +144,7 @@ func testWarning(p hostPair) {
 			pass(2 * time.Minute)
 			p.expect("a", 3, "has margin = 0, recovery_window = 1d", strictStatus...)
 			p.expect("b", 3, "has margin = 3, no recovery_window", strictStatus...)
-			p.expect("a", 0, "WARNING config-differs", "status")
+			p.expect("a", 0, "WARNING config-differs", "status", "--fail-on", "critical")
 
 			p.configure("b", "../vault", "../mounted")
 			pass(11 * time.Minute)
@@ -230,9 +230,9 @@ func testGivenUp(p hostPair) {
 	p.expect("b", 3, "segment-missing", "run")
 	p.expect("a", 0, "", "note", "give-up", "QM1", "--before", "now")
 	p.expect("b", 0, "", "run")
-	p.expect("a", 0, "", "status")
+	p.expect("a", 0, "WARNING log-gap", "status", "--fail-on", "critical")
 	p.expect("a", 0, "", "run", "--apply")
-	p.expect("b", 0, "", "status")
+	p.expect("b", 0, "", "status", "--fail-on", "critical")
 }
 
 // Each host has only the target of its own instance in its configuration. A failover still ends no alarm.
@@ -258,5 +258,5 @@ func testOwnInstance(p hostPair) {
 	connect("b", active)
 	p.expect("b", 3, "segment-missing", "run")
 	p.expect("b", 3, "segment-missing", "status")
-	p.expect("a", 0, "", "status", "--target", "QM1-a") // its last watch still says that it is active
+	p.expect("a", 0, "", "status", "--fail-on", "critical", "--target", "QM1-a") // its last watch still says that it is active
 }

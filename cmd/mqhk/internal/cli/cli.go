@@ -76,6 +76,7 @@ type app struct {
 	reloads      chan os.Signal // makes the agent reload its configuration
 	onAgentReady func()
 
+	isNagiosCheck       bool // the exit code must be one of Nagios', also after an error
 	printedEligibleHelp bool // set when "mqhk eligible" prints its help; the exit code must then not be 0, which means "eligible"
 }
 
@@ -89,7 +90,10 @@ func (a *app) execute(ctx context.Context, args []string, stdin io.Reader) error
 	root.SetIn(stdin)
 	root.SetOut(a.Stdout)
 	root.SetErr(a.Stderr)
-	return root.ExecuteContext(ctx)
+	cmd, err := root.ExecuteContextC(ctx)
+	_, supportsNagios := cmd.Annotations[annotationNagios]
+	a.isNagiosCheck = supportsNagios && asksForNagios(args)
+	return err
 }
 
 // executeNested runs another command line in this process and returns its exit code.
@@ -101,6 +105,8 @@ func (a *app) executeNested(ctx context.Context, args []string, stdout, stderr i
 // finish reports the error of a command, if any, and returns the exit code.
 func (a *app) finish(err error) int {
 	switch {
+	case err != nil && a.isNagiosCheck:
+		return a.finishNagios(err)
 	case err != nil:
 		return a.ReportError(err)
 	case a.printedEligibleHelp:
@@ -157,7 +163,7 @@ on any machine. Then run "mqhk plan", which changes nothing.
 	flags.StringVar(&a.StateDir, "state", "", "state `DIR` with the ledger of earlier runs "+
 		"(default that of a configuration from init --simulator, else $MQHK_STATE, else /var/lib/mqhk for /etc/mqhk, else the user's state directory)")
 	flags.StringVar(&a.Format, "format", "text",
-		"output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv")
+		"output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv; for the status also nagios")
 	flags.StringVar(&a.logLevel, "log-level", "", "minimum log `LEVEL`: debug, info, warn or error (default warn for plan, run and history, else info)")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
 	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
@@ -204,6 +210,9 @@ func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.
 	}
 	if _, ok := cmd.Annotations[annotationCSV]; ok {
 		formats = append(formats, "csv")
+	}
+	if _, ok := cmd.Annotations[annotationNagios]; ok {
+		formats = append(formats, formatNagios)
 	}
 	return formats, cobra.ShellCompDirectiveNoFileComp
 }

@@ -126,10 +126,10 @@ func TestHiddenPackageIsNamed(t *testing.T) {
 	const warning = "not the agent's configuration"
 	h := newPackageHost(t)
 	h.expect(0, "sim init QM2 --platform multiplatforms --pages 64 --no-sync --configure --estate other")
-	before := h.expect(0, "status")
+	before := h.expect(3, "status") // nothing has run
 	h.addTarget()
-	h.expect(0, "status", "QM2", warning, h.dirs.Config)
-	if others := before + h.expect(0, "status --config mqhk.d"); strings.Contains(others, warning) {
+	h.expect(3, "status", "QM2", warning, h.dirs.Config)
+	if others := before + h.expect(3, "status --config mqhk.d"); strings.Contains(others, warning) {
 		t.Errorf("there is a warning although nothing is hidden:\n%s", others)
 	}
 }

@@ -57,9 +57,16 @@ Once an agent has run a task, the task is overdue if it falls behind its schedul
 If cron starts the runs, mqhk does not know when they are due, so use --max-age. A
 task in mode "apply" needs a successful apply; its dry runs do not count.
 
-With --max-age or --fail-on, the status is also critical if the ledger has no
-record of any run or agent.`,
-		Example: `  mqhk status --max-age 26h --fail-on warning`,
+The exit status is 0 only if every target is ok, and mqhk itself has no alarm.
+With --max-age or --fail-on, a ledger without any run or agent is critical.
+
+With --format nagios, the command is a Nagios plugin. It prints a summary and one
+line for each problem, and exits with 0 for ok, 1 for a warning, 2 for a critical
+finding, and 3 if nothing has run or the command itself fails.`,
+		Example: `  mqhk status
+  mqhk status --format nagios
+  mqhk status --max-age 8d   # cron starts one run a week`,
+		Annotations: map[string]string{annotationNagios: ""},
 		RunE: func(cmd *cobra.Command, args []string) error {
 			opts.Targets = append(opts.Targets, args...)
 			opts.isMonitor = opts.maxAge != "" || cmd.Flags().Changed("fail-on")
@@ -71,7 +78,7 @@ record of any run or agent.`,
 	addEstateFlag(cmd, &opts.Source)
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the disks, promises and tasks of each target, every related finding, and the IDs of runs")
 	cmd.Flags().StringVar(&opts.maxAge, "max-age", "", "a task is also overdue without a successful run within `DURATION`, such as 26h or 2d")
-	cmd.Flags().StringVar(&opts.failOn, "fail-on", "critical", "exit with status 3 for findings of this `SEVERITY` or higher: warning, critical or never")
+	cmd.Flags().StringVar(&opts.failOn, "fail-on", "warning", "fail only for findings of this `SEVERITY` or higher: warning, critical or never")
 	return cmd
 }
 
@@ -90,13 +97,40 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 	} else if err != nil {
 		return err
 	}
-	if opts.isMonitor && status.State == monitor.Unknown {
-		status.Add(finding.New(finding.RunOverdue, "no run is recorded in %s; check --state and --policy", status.Ledger))
+	if opts.isMonitor && status.State == monitor.Unknown && len(status.Agents) == 0 {
+		status.Add(finding.New(finding.RunOverdue, "%s; check --state and --policy", noRunText(status)))
 	}
-	if err := a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status, opts.verbose) }); err != nil || !threshold.Includes(status.State) {
+	alarm := cliutil.Exit(cliutil.ExitCritical, nil)
+	if strings.EqualFold(a.Format, formatNagios) {
+		alarm = nagiosResult(status.State)
+		err = a.printNagiosStatus(status)
+	} else {
+		err = a.PrintText(status, func(out *cliutil.Text) { writeStatus(out, status, opts.verbose) })
+	}
+	if err != nil || !threshold.Includes(status.State) {
 		return err
 	}
-	return cliutil.Exit(cliutil.ExitCritical, nil)
+	return alarm
+}
+
+func noRunText(status service.Status) string { return "no run is recorded in " + status.Ledger }
+
+// statusFindings returns the problems of mqhk and of all targets, worst first.
+func statusFindings(status service.Status, verbose bool) []fleet.Finding {
+	findings := slices.Clone(status.Findings)
+	for _, target := range status.Targets {
+		for _, f := range target.Findings {
+			if f.Code != finding.AgentLost || verbose { // the finding about the agent names its targets
+				findings = append(findings, f)
+			}
+		}
+	}
+	slices.SortStableFunc(findings, func(a, b fleet.Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
+	return findings
+}
+
+func findingLine(f fleet.Finding) string {
+	return strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Tasks())) + ": " + f.Text(f.Target)
 }
 
 func writeTargets(out *cliutil.Text, targets []*fleet.Target) {
@@ -225,16 +259,8 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	if verbose {
 		writeTasks(out, status.Targets)
 	}
-	findings := status.Findings
-	for _, target := range status.Targets {
-		for _, f := range target.Findings {
-			if f.Code != finding.AgentLost || verbose { // the finding about the agent names its targets
-				findings = append(findings, f)
-			}
-		}
-	}
 	if status.State == monitor.Unknown {
-		out.Printf("no run is recorded in %s\n", report.Printable(status.Ledger))
+		out.Printf("%s\n", report.Printable(noRunText(status)))
 	}
 	writeActiveHolds(out, status)
 	writeOpenActions(out, "in progress", status.InProgress, verbose)
@@ -245,7 +271,7 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	for _, a := range status.Agents {
 		out.Wrapped(continuation, fmt.Sprintf("agent %d on %s (mqhk %s): %s, last heartbeat %s", a.PID, a.Host, a.Version, a.State, formatAge(a.LastSeen)))
 	}
-	writeStatusFindings(out, findings, verbose)
+	writeStatusFindings(out, statusFindings(status, verbose), verbose)
 }
 
 func writeActiveHolds(out *cliutil.Text, status service.Status) {
@@ -282,12 +308,11 @@ func writeOpenActions(out *cliutil.Text, label string, actions []service.Unresol
 // writeStatusFindings writes a line for each cause, except that similar ones share a line,
 // and each remedy once, followed by the effects.
 func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bool) {
-	slices.SortStableFunc(findings, func(a, b fleet.Finding) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	for _, related := range repeat.Group(findings, func(f fleet.Finding) string { return f.Severity.String() + f.Remedy }) {
 		out.Printf("\n")
 		for _, similar := range groupSimilar(related, verbose) {
 			f := similar[0]
-			text := strings.TrimSpace(fmt.Sprint(f.Code, " ", f.Target, " ", f.Tasks())) + ": " + f.Text(f.Target)
+			text := findingLine(f)
 			if len(similar) > 1 {
 				text += fmt.Sprintf(" (and %d similar)", len(similar)-1)
 			}
