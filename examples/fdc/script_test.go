@@ -13,8 +13,8 @@ import (
 // TestScripts builds mqhk and the plugin, and runs the scripts in testdata/script. They
 // record the plugin in the lock file, then plan and apply on a simulated queue manager.
 func TestScripts(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("builds mqhk and runs it from a Unix shell")
+	if runtime.GOOS != "linux" {
+		t.Skip("runs the plugin in the sandbox")
 	}
 	binDir := t.TempDir()
 	build(t, binDir, "mqhk", "../..", "./cmd/mqhk")

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 const backlogPolicy = `
@@ -67,7 +68,7 @@ func TestThirdPartyPluginIsMonitored(t *testing.T) {
 		t.Fatal(err)
 	}
 	write("plugins/mqhk-plugin-backlog", self)
-	write("mqhk.d/policy.hcl", fmt.Appendf(nil, backlogPolicy, farMonth, "yes"))
+	write("mqhk.d/policy.hcl", fmt.Appendf(nil, harness.AllowPlugins(backlogPolicy), farMonth, "yes"))
 	inst.run(0, "plugin", "lock", "backlog")
 
 	status := func() string {
@@ -83,7 +84,7 @@ func TestThirdPartyPluginIsMonitored(t *testing.T) {
 	run(700)
 	expect(status(), `"recoverable": "yes"`, `"backed-up",\s+"state": "kept"`, `"queue_limit": {\s+"BACKLOG": 700\s+}`)
 
-	write("mqhk.d/policy.hcl", fmt.Appendf(nil, backlogPolicy, farMonth, "no"))
+	write("mqhk.d/policy.hcl", fmt.Appendf(nil, harness.AllowPlugins(backlogPolicy), farMonth, "no"))
 	expect(run(450), `earlier limits: 300 700`)
 	expect(status(), `"recoverable": "no"`, `task site/queues reports that a recovery would fail`)
 

@@ -105,7 +105,7 @@ func writeScriptSite(t *testing.T, cases []scriptCase) string {
 	testrun.Unix(t)
 	testrun.Integration(t)
 	dir := t.TempDir()
-	config := "plugins { directory = \"../plugins\" }\npolicy \"own\" {\n"
+	config := harness.AllowPlugins("plugins { directory = \"../plugins\" }\npolicy \"own\" {\n")
 	for i, c := range cases {
 		config += fmt.Sprintf("task \"script\" \"case-%03d\" {\ntargets = [\"*/*\"]\nallow = [\"command:CLEAR QLOCAL\"]\n"+
 			"config { command = [\"check\", \"%s\"] }\n}\n", i, strings.Join(c.args(), `", "`))

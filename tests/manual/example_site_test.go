@@ -225,6 +225,7 @@ func (s *exampleSite) addPlugins() {
 		}
 	}
 	for _, match := range scriptName.FindAllStringSubmatch(s.example, -1) {
+		harness.NeedSandbox(s.t)
 		s.install(dir+"/"+match[1], emptyScript)
 	}
 	for _, match := range taskPlugin.FindAllStringSubmatch(s.example, -1) {
@@ -232,6 +233,7 @@ func (s *exampleSite) addPlugins() {
 		if _, ok := standIns[name]; !ok {
 			continue
 		}
+		harness.NeedSandbox(s.t)
 		if !strings.Contains(s.example, "plugins {") {
 			s.write("plugins.hcl", fmt.Sprintf("plugins { directory = %q }\n", dir))
 		}

@@ -24,6 +24,7 @@ const goHeading = "\n## Write a plugin in Go\n"
 // pass gofmt and go vet. GOPROXY=off checks that the plugin needs no module that mqhk does
 // not need. See pageRunner.
 func TestPluginsPage(t *testing.T) {
+	harness.NeedSandbox(t)
 	runner := newPageRunner(t, "plugins.md")
 	_, runner.page, _ = strings.Cut(runner.page, goHeading)
 	// Linking without debug information is faster.

@@ -6,10 +6,13 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 // docs/plugins.md starts with a script of under ten lines, which the commands after it run.
 func TestScriptTutorial(t *testing.T) {
+	harness.NeedSandbox(t)
 	runner := newPageRunner(t, "plugins.md")
 	script := regexp.MustCompile("(?s)```sh\n(.*?)```").FindStringSubmatch(runner.page)[1]
 	if lines := strings.Count(script, "\n"); !strings.HasPrefix(script, "#!") || lines >= 10 {
@@ -30,6 +33,7 @@ func TestScriptTutorial(t *testing.T) {
 
 // The wrapper in docs/plugins.md turns the state that an existing script prints into an exit code.
 func TestScriptWrapper(t *testing.T) {
+	harness.NeedSandbox(t)
 	runner := newPageRunner(t, "plugins.md")
 	wrapper := regexp.MustCompile("(?s)```sh\n(#!/bin/sh\n# plugins/check_channel .*?)```").FindStringSubmatch(runner.page)
 	if wrapper == nil {

@@ -98,7 +98,7 @@ func newNosySite(t *testing.T) nosySite {
 	s := nosySite{t, root, []string{"--config", root + "/config", "--state", root + "/state"}}
 	program, err := os.ReadFile(harness.ThirdPartyPluginFile(t, "nosy"))
 	s.must(err, os.Mkdir(root+"/plugins", 0o700), os.Mkdir(root+"/config", 0o700), os.WriteFile(root+"/plugins/mqhk-plugin-nosy", program, 0o700))
-	harness.WriteFile(t, root+"/config/plugins.hcl", "plugins {\n  directory = \"../plugins\"\n}\n")
+	harness.WriteFile(t, root+"/config/plugins.hcl", harness.AllowPlugins("plugins {\n  directory = \"../plugins\"\n}\n"))
 	for _, line := range []string{
 		"QM1 --platform multiplatforms --pages 64 --no-sync", "QM10 --platform multiplatforms --system SYS1 --pages 64",
 		"ORDERS --platform ibmi --system IBMI", "BILLING --platform ibmi --system IBMI",

@@ -201,7 +201,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	if err = errors.Join(err, os.WriteFile(filepath.Join(dirs["plugins"], "mqhk-plugin-grabby"), program, 0o700)); err != nil {
 		t.Fatal(err)
 	}
-	config := "plugins {\n  directory = \"../plugins\"\n}\n"
+	config := harness.AllowPlugins("plugins {\n  directory = \"../plugins\"\n}\n")
 	for attack := range attacks {
 		config += fmt.Sprintf(`policy %q {
   mode = "apply"

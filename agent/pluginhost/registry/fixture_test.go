@@ -27,7 +27,7 @@ func TestMain(m *testing.M) {
 		return
 	}
 	if len(os.Args) == 4 && os.Args[1] == "lock" {
-		r := &Registry{Config: os.Args[2], Settings: policies.PluginSettings{Directory: os.Args[2]}}
+		r := &Registry{Config: os.Args[2], Settings: policies.PluginSettings{Sandbox: policies.SandboxOff, Directory: os.Args[2]}}
 		if _, err := r.Lock(context.Background(), os.Args[3], false, nil); err != nil {
 			fmt.Fprintln(os.Stderr, err)
 			os.Exit(1)

@@ -15,6 +15,7 @@ import (
 
 	"github.com/rogpeppe/go-internal/testscript"
 
+	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -53,6 +54,8 @@ func ScriptParams(t *testing.T) testscript.Params {
 				unmount()
 			}
 			return err == nil, nil
+		case "sandbox":
+			return sandbox.Check() == nil, nil
 		case "trimpath":
 			return BuiltWithTrimpath(), nil
 		}
@@ -76,6 +79,9 @@ func ScriptParams(t *testing.T) testscript.Params {
 		env.Setenv("XDG_CONFIG_HOME", filepath.Join(env.WorkDir, "config"))
 		env.Setenv("AppData", filepath.Join(env.WorkDir, "config"))
 		env.Setenv("XDG_STATE_HOME", filepath.Join(env.WorkDir, "state"))
+		if err := allowPluginsIn(env.WorkDir); err != nil {
+			return err
+		}
 		if runtime.GOOS == "darwin" {
 			return linkUserConfig(env, t.TempDir())
 		}

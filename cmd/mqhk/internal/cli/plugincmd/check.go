@@ -43,7 +43,7 @@ func (a *app) pluginCheckCommand() *cobra.Command {
   unplanned-actions  Confirm rejects an action that was not planned.
 
 PROGRAM is the path of a plugin or the name of a built-in one. It is executed even
-if it is not locked, so where there is no sandbox, check only plugins that you
+if it is not locked, so with sandbox = "off", check only plugins that you
 trust. Queries are answered from the transcript, never by a real system; without
 one, some checks are skipped.
 To see whether mqhk accepts the planned actions, use mqhk plan. To see the
