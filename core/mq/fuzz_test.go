@@ -18,6 +18,7 @@ func FuzzReadTable(f *testing.F) {
 	f.Add([]byte("A,B\n\"1,\n2\",3\n"))
 	f.Add([]byte("\xef\xbb\xbfA\r\n"))
 	f.Add([]byte("A,B\n 1 ,\t2\r\n\r\n\r\r\n"))
+	f.Add([]byte(" \nA,B\n\t\n\"1\",2\n  \n"))
 	f.Fuzz(func(t *testing.T, body []byte) {
 		table, err := ReadTable(body)
 		if err != nil {
@@ -43,7 +44,9 @@ func checkMatchesCSV(t *testing.T, body []byte, table *Table) {
 	t.Helper()
 	reader := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(body, byteOrderMark)))
 	reader.TrimLeadingSpace = true
+	reader.FieldsPerRecord = -1
 	all, err := reader.ReadAll()
+	all = slices.DeleteFunc(all, IsBlankRecord)
 	if err != nil {
 		t.Fatalf("invalid CSV: %v", err)
 	}

@@ -183,18 +183,20 @@ var byteOrderMark = []byte("\xef\xbb\xbf")
 
 // ReadTable parses a CSV response. It rejects the whole response, naming the line, if the
 // header is missing, a column is unnamed or duplicated, or a row has the wrong number of
-// cells.
+// cells. It ignores blank lines.
 func ReadTable(body []byte) (*Table, error) {
 	body = bytes.TrimPrefix(body, byteOrderMark)
 	reader := csv.NewReader(bytes.NewReader(body))
 	reader.TrimLeadingSpace = true
-	header, err := reader.Read()
+	reader.FieldsPerRecord = -1 // until the header is known
+	header, err := readRecord(reader)
 	if errors.Is(err, io.EOF) {
 		return nil, errors.New("the response is empty: no header row")
 	}
 	if err != nil {
 		return nil, fmt.Errorf("reading the header: %w", err)
 	}
+	reader.FieldsPerRecord = len(header)
 	t := &Table{columns: make(map[string]int, len(header))}
 	for i, name := range header {
 		name = strings.ToUpper(strings.TrimSpace(name))
@@ -221,7 +223,7 @@ func (t *Table) indexRows(text []byte, from, line int) bool {
 	rows := make([]rowPosition, 0, bytes.Count(text[from:], []byte{'\n'})+1)
 	for ; from < len(text); line++ {
 		row := rowAt(text, from)
-		if len(row) > 0 {
+		if len(bytes.TrimSpace(row)) > 0 {
 			if bytes.Count(row, []byte{','}) != len(t.columns)-1 {
 				return false
 			}
@@ -247,9 +249,23 @@ func rowAt(text []byte, from int) []byte {
 	return bytes.TrimSuffix(row, []byte{'\r'})
 }
 
-func (t *Table) readRows(reader *csv.Reader) error {
+// readRecord returns the next record that is not a blank line. Package csv skips only empty lines.
+func readRecord(reader *csv.Reader) ([]string, error) {
 	for {
 		cells, err := reader.Read()
+		isComplete := err == nil || errors.Is(err, csv.ErrFieldCount)
+		if !isComplete || !IsBlankRecord(cells) {
+			return cells, err
+		}
+	}
+}
+
+// IsBlankRecord reports whether a CSV record is a line of nothing but white space.
+func IsBlankRecord(cells []string) bool { return len(cells) == 1 && strings.TrimSpace(cells[0]) == "" }
+
+func (t *Table) readRows(reader *csv.Reader) error {
+	for {
+		cells, err := readRecord(reader)
 		if errors.Is(err, io.EOF) {
 			return nil
 		}

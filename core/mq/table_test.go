@@ -100,3 +100,24 @@ func TestTableColumns(t *testing.T) {
 		t.Error("the zero Table has columns or rows")
 	}
 }
+
+func TestReadTableIgnoresBlankLines(t *testing.T) {
+	for _, lines := range [][]string{{"A,B", "1,2", "3,4"}, {"A,B", `"1",2`, "3,4"}, {"A", "1", "3"}} {
+		for _, blank := range []string{"   ", "\t", " \r", "\u00a0"} {
+			for at := range len(lines) + 1 {
+				body := strings.Join(slices.Insert(slices.Clone(lines), at, blank), "\n")
+				table, err := ReadTable([]byte(body))
+				if err != nil {
+					t.Fatalf("%q: %v", body, err)
+				}
+				var got []string
+				for _, row := range table.Rows() {
+					got = append(got, row.Text("A"))
+				}
+				if !slices.Equal(got, []string{"1", "3"}) {
+					t.Errorf("%q has the rows %q", body, got)
+				}
+			}
+		}
+	}
+}

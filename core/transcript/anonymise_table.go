@@ -4,9 +4,12 @@ import (
 	"bytes"
 	"encoding/csv"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // columnKind selects how a column's cells are anonymised.
@@ -70,6 +73,10 @@ func (s *anonymiser) rewriteTable(body []byte) ([]byte, error) {
 	rows, err := r.ReadAll()
 	if err != nil {
 		return nil, fmt.Errorf("not CSV, so names in it cannot be found: %w", err)
+	}
+	rows = slices.DeleteFunc(rows, mq.IsBlankRecord)
+	if len(rows) == 0 {
+		return body, nil
 	}
 	kinds := make([]columnKind, len(rows[0]))
 	for i, name := range rows[0] {

@@ -27,8 +27,13 @@ func decodeBase64(text []byte) ([]byte, error) {
 }
 
 // isPlainText reports whether body is unchanged by being written and read as lines. It
-// must be UTF-8, have no carriage returns, and end with a newline.
+// must be UTF-8, have no carriage returns and no stray header, and end with a newline.
 func isPlainText(body []byte) bool {
+	for line := range bytes.Lines(body) {
+		if !needsEscape(line) && isStrayHeader(bytes.TrimSuffix(line, []byte("\n"))) {
+			return false
+		}
+	}
 	return len(body) == 0 || utf8.Valid(body) && !bytes.ContainsRune(body, '\r') && bytes.HasSuffix(body, []byte("\n"))
 }
 
@@ -37,12 +42,16 @@ func isPlainText(body []byte) bool {
 func escapeBody(body []byte) []byte {
 	var out bytes.Buffer
 	for line := range bytes.Lines(body) {
-		if bytes.HasPrefix(line, []byte(headerPrefix)) || bytes.HasPrefix(line, []byte(`\`)) {
+		if needsEscape(line) {
 			out.WriteByte('\\')
 		}
 		out.Write(line)
 	}
 	return out.Bytes()
+}
+
+func needsEscape(line []byte) bool {
+	return bytes.HasPrefix(line, []byte(headerPrefix)) || bytes.HasPrefix(line, []byte(`\`))
 }
 
 // encodeBase64 encodes body as lines of BASE64.

@@ -13,13 +13,12 @@ import (
 	"unicode/utf8"
 
 	"github.com/mqhk/mqhk/internal/plaintext"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // maxSize limits the size of a transcript and of each attached file. The largest
 // responses, which are error logs, have a few MiB.
 const maxSize = 256 << 20
-
-var byteOrderMark = []byte("\xef\xbb\xbf")
 
 // Parse reads a transcript. The name is used in messages. The attach function returns the
 // contents of a file in the transcript's directory, for headers that end with "= NAME".
@@ -36,7 +35,7 @@ func Parse(name string, r io.Reader, attach func(name string) ([]byte, error)) (
 		return nil, fmt.Errorf("reading transcript %s: more than %d MiB", name, maxSize>>20)
 	}
 	p := parser{file: name, attach: attach}
-	if err := p.parseLines(bytes.TrimPrefix(text, byteOrderMark)); err != nil {
+	if err := p.parseLines(textfile.Decode(text)); err != nil {
 		return nil, err
 	}
 	if err := p.checkDeclarations(); err != nil {
@@ -103,7 +102,7 @@ func (p *parser) parseLines(text []byte) error {
 		raw, text, p.endedWithNewline = bytes.Cut(text, []byte("\n"))
 		raw = bytes.TrimSuffix(raw, []byte("\r"))
 		if !isValid && !utf8.Valid(raw) {
-			return p.errorAt(line, "not UTF-8: encode the body as BASE64", nil)
+			return p.errorAt(line, "not UTF-8: save the file as UTF-8, or encode this body as BASE64", nil)
 		}
 		if err := p.parseLine(line, raw); err != nil {
 			return err
@@ -117,11 +116,17 @@ func (p *parser) parseLine(line int, text []byte) error {
 	if bytes.HasPrefix(text, []byte(headerPrefix)) {
 		return p.parseHeaderLine(line, string(text[len(headerPrefix):]))
 	}
-	p.warnMalformedHeader(line, text)
+	isInBody := p.current != nil && p.current.attachment == ""
+	isEscaped := isInBody && bytes.HasPrefix(text, []byte(`\`))
+	isComment := !isInBody && bytes.HasPrefix(text, []byte("#"))
 	switch {
-	case p.current != nil && p.current.attachment == "":
+	case bytes.Contains(text, []byte("\r"+headerPrefix)):
+		return p.errorAt(line, "a header follows a carriage return; save the file with LF or CRLF line endings", nil)
+	case !isEscaped && !isComment && isStrayHeader(text):
+		return p.errorAt(line, describeStrayHeader(text, isInBody), nil)
+	case isInBody:
 		return p.addBodyLine(line, text)
-	case !p.seenBlock || len(bytes.TrimSpace(text)) == 0 || text[0] == '#':
+	case !p.seenBlock || len(bytes.TrimSpace(text)) == 0 || isComment:
 		return nil // comment
 	case p.current != nil:
 		return p.errorAt(line, "unexpected text: the body is in the file "+p.current.attachment, nil)
@@ -149,15 +154,15 @@ func (p *parser) parseHeaderLine(line int, text string) error {
 }
 
 // addBodyLine adds a line to the current block, removing the backslash that escapes a
-// header prefix or another backslash. Any other leading backslash is ambiguous and an
-// error.
+// header prefix, a stray header or another backslash. Any other leading backslash is
+// ambiguous and an error.
 func (p *parser) addBodyLine(line int, text []byte) error {
 	if p.body == nil {
 		p.body = text[:0]
 	}
 	if len(text) > 0 && text[0] == '\\' {
 		text = text[1:]
-		if !bytes.HasPrefix(text, []byte(headerPrefix)) && !bytes.HasPrefix(text, []byte(`\`)) {
+		if !bytes.HasPrefix(text, []byte(headerPrefix)) && !bytes.HasPrefix(text, []byte(`\`)) && !isStrayHeader(text) {
 			return p.errorAt(line, `a body line that begins with \ must be escaped with another \`, nil)
 		}
 	}
@@ -204,7 +209,7 @@ func (p *parser) readAttached(name string) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("file %s: %w", name, err)
 	}
-	return body, nil
+	return textfile.Decode(body), nil
 }
 
 // checkDeclarations checks the directives: each queue manager or group is declared once,

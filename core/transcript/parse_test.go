@@ -107,6 +107,8 @@ func TestSyntaxErrors(t *testing.T) {
 		"BASE64 truncated after a group":    {">>> FILE Q: x BASE64\nAAH/", 1, "ends inside this BASE64 body"},
 		"BASE64 truncated after the header": {">>> FILE Q: x BASE64\n", 1, "may be truncated"},
 		"not UTF-8":                         {">>> FILE Q: x\na\n\xff\n", 3, "not UTF-8"},
+		"carriage returns only":             {"# words\r>>> QMGR Q ibmi\r", 1, "LF or CRLF"},
+		"UTF-16 without a mark":             {">\x00>\x00>\x00 \x00H\x00O\x00L\x00D\x00\n", 1, "not UTF-8"},
 		"unescaped backslash":               {">>> FILE Q: x\n\\a\n", 2, `escaped with another \`},
 		"queue manager declared twice":      {">>> QMGR Q ibmi\n>>> QMGR Q zos\n", 2, "Q is declared twice"},
 		"group named like a queue manager":  {">>> QMGR Q zos\n>>> QSG Q zos\n", 2, "Q is declared twice"},
@@ -312,19 +314,18 @@ func TestReadAllReportsErrors(t *testing.T) {
 	}
 }
 
-// Malformed headers and undeclared names cause warnings, and the sample transcripts cause
-// none.
+// Undeclared names cause warnings, and the sample transcripts cause none.
 func TestWarnings(t *testing.T) {
 	got, err := parseText(strings.Join([]string{
-		">> QMGR BILLING ibmi",
+		"# >>> QMGR BILLING ibmi",
 		">>> QMGR ORDERS ibmi",
 		">>> QSG QSG1 zos",
 		">>> MEMBER QM01 QSG1 active",
 		">>> CLOCK orders 2026-05-28T02:00:00+02:00",
 		">>> FILE ORDERS: /etc/a",
-		">> SQL ORDERS: QSYS2.JOURNAL_INFO",
-		"> > > mqsc ORDERS: DISPLAY QMSTATUS",
-		" >>> ERROR MQSC ORDERS: DISPLAY LOG",
+		`\ >>> HOLD ORDERS`,
+		"===> JOB ORDERS: ended",
+		" >>> ERROR IN LINE 3",
 		">> and so on",
 		"> SQL",
 		`\>>> SQL ORDERS: QSYS2.JOURNAL_INFO`,
@@ -337,13 +338,10 @@ func TestWarnings(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	malformedHeaderWarning := func(line int, word string) string {
-		return fmt.Sprintf("t.mqt:%d: not a header: a header begins with >>> at the start of the line, as in >>> %s", line, word)
-	}
 	undeclared := " is not declared by a QMGR, QSG or MEMBER line, so plans ignore its data"
 	want := []string{
-		malformedHeaderWarning(1, "QMGR"), "t.mqt:5: orders" + undeclared + "; did you mean ORDERS?",
-		malformedHeaderWarning(7, "SQL"), malformedHeaderWarning(8, "MQSC"), malformedHeaderWarning(9, "ERROR"), "t.mqt:15: PAYROLL" + undeclared,
+		"t.mqt:5: orders" + undeclared + "; did you mean ORDERS?",
+		"t.mqt:15: PAYROLL" + undeclared,
 	}
 	if diff := cmp.Diff(want, got.Warnings()); diff != "" {
 		t.Error(diff)
@@ -438,7 +436,7 @@ func TestErrorsEscapeControlCharacters(t *testing.T) {
 	if want := `na\x1b[31mme:1: header: "X" is neither a language nor a directive`; err == nil || err.Error() != want {
 		t.Errorf("got error %q, want %q", err, want)
 	}
-	got, err := Parse("na"+escape+"me", strings.NewReader(">> QMGR A ibmi\n"), nil)
+	got, err := Parse("na"+escape+"me", strings.NewReader(">>> FILE A: /x\n"), nil)
 	if err != nil || len(got.Warnings()) != 1 || strings.Contains(got.Warnings()[0], escape) {
 		t.Errorf("got warnings %q and error %v; want one warning without control characters", got.Warnings(), err)
 	}

@@ -11,39 +11,11 @@ import (
 	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
-// Warnings returns likely mistakes in the transcript file that are not errors: malformed
-// header lines, responses of undeclared queue managers, and responses that the plan for a
+// Warnings returns likely mistakes in the transcript file that are not errors: responses of
+// undeclared queue managers, and responses that the plan for a
 // queue-sharing group would ignore. The warnings are in file order and begin with
 // file:line. A transcript made by a [Recorder] has no warnings.
 func (t *Transcript) Warnings() []string { return slices.Clone(t.warnings) }
-
-// malformedHeader matches a line that resembles a header such as ">>> MQSC", but whose
-// prefix is indented, contains blanks or lacks one ">", as in ">> MQSC" or "> >> MQSC".
-// It captures the keyword.
-var malformedHeader = lazyregexp.New(`^[ \t]*>[ \t]*>[ \t]*>?[ \t]*([A-Za-z][A-Za-z0-9]*)`)
-
-// directives lists the header keywords other than the names of query languages, such as
-// MQSC.
-var directives = []string{"CLOCK", "QMGR", "QSG", "ZONE", "MEMBER", "ERROR"}
-
-// warnMalformedHeader warns of a line that resembles a header. The line is still treated
-// as text, so that a body can contain anything.
-func (p *parser) warnMalformedHeader(line int, text []byte) {
-	for len(text) > 0 && (text[0] == ' ' || text[0] == '\t') {
-		text = text[1:]
-	}
-	if len(text) == 0 || text[0] != '>' {
-		return
-	}
-	found := malformedHeader.FindSubmatch(text)
-	if found == nil {
-		return
-	}
-	word := strings.ToUpper(string(found[1]))
-	if slices.Contains(directives, word) || mq.Language(word).Known() {
-		p.warn(line, fmt.Sprintf("not a header: a header begins with %s at the start of the line, as in %s %s", headerPrefix, headerPrefix, word))
-	}
-}
 
 // warnUndeclared warns once of each queue manager name that a query block or a CLOCK line
 // uses, but that is not among the declared names. Names are case-sensitive (IBM Docs
