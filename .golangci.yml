@@ -105,6 +105,7 @@ linters:
             - github.com/mqhk/mqhk/core/format
             - github.com/mqhk/mqhk/internal/humanize
             - github.com/mqhk/mqhk/internal/lazyregexp
+            - github.com/mqhk/mqhk/internal/textfile
         plugins-and-policies:
           files: ["${config-path}/plugins/**", "${config-path}/policies/**"]
           deny:

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/google/go-cmp/cmp"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -137,7 +138,7 @@ func TestLoadUnreadable(t *testing.T) {
 	}
 }
 
-// A byte order mark (BOM) and CRLF line endings do not change a policy's digest.
+// A byte order mark (BOM), UTF-16 and CRLF line endings do not change a policy's digest.
 func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 	text, err := os.ReadFile("testdata/valid/orders.hcl")
 	if err != nil {
@@ -145,14 +146,15 @@ func TestLoadIgnoresBOMAndCRLF(t *testing.T) {
 	}
 	t.Setenv("MQHK_TEST_PASSWORD", testSecret)
 	digests := map[string]bool{}
-	for _, variant := range []string{
-		string(text),
-		"\ufeff" + string(text),
-		strings.ReplaceAll(string(text), "\n", "\r\n"),
-		"\ufeff" + strings.ReplaceAll(string(text), "\n", "\r\n"),
-	} {
+	unix := string(text) + `store "vault" { kind = "external" }`
+	windows := strings.ReplaceAll(unix, "\n", "\r\n")
+	utf16, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(windows)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, variant := range []string{unix, "\ufeff" + unix, windows, "\ufeff" + windows, utf16} {
 		path := filepath.Join(t.TempDir(), "orders.hcl")
-		if err := os.WriteFile(path, []byte(variant+`store "vault" { kind = "external" }`), 0o600); err != nil {
+		if err := os.WriteFile(path, []byte(variant), 0o600); err != nil {
 			t.Fatal(err)
 		}
 		c, err := Load(testChecks(), path)

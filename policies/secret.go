@@ -10,11 +10,9 @@ import (
 	"runtime"
 	"strings"
 
-	"golang.org/x/text/encoding/unicode"
-	"golang.org/x/text/transform"
-
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // redacted is printed in place of any secret.
@@ -104,17 +102,12 @@ func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err er
 	if err := acl.CheckWriters(full); err != nil {
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
 	}
-	text, err := os.ReadFile(full)
+	text, err := textfile.Read(full)
 	if err != nil {
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
 	}
 	if err := acl.CheckPrivate(full); err != nil {
 		return Secret{}, false, fmt.Errorf("secret file: %w", err)
-	}
-	// Notepad and Windows PowerShell can write a byte order mark, and UTF-16.
-	text, _, err = transform.Bytes(unicode.BOMOverride(transform.Nop), text)
-	if err != nil {
-		return Secret{}, false, fmt.Errorf("secret file %s: %w; save it as UTF-8", full, err)
 	}
 	value := strings.TrimSuffix(strings.TrimSuffix(string(text), "\n"), "\r")
 	if value == "" {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // maxFileSize is the size limit of a policy file in bytes.
@@ -54,13 +55,12 @@ func readSource(name string) (*source, *Diagnostic) {
 	return newSource(name, text)
 }
 
-// newSource validates and normalises text. The byte order mark and CRLF that Windows
+// newSource validates and normalises text. The encoding and CRLF that Windows
 // editors write must not affect a policy or its digest.
 func newSource(name string, text []byte) (*source, *Diagnostic) {
-	text = bytes.TrimPrefix(text, []byte("\xef\xbb\xbf"))
-	text = bytes.ReplaceAll(text, []byte("\r\n"), []byte("\n"))
+	text = bytes.ReplaceAll(textfile.Decode(text), []byte("\r\n"), []byte("\n"))
 	for i, line := range bytes.Split(text, []byte("\n")) {
-		if !utf8.Valid(line) {
+		if !utf8.Valid(line) || bytes.Contains(line, []byte{0}) { // as in UTF-16 without a byte order mark
 			return nil, &Diagnostic{File: name, Line: i + 1, Column: 1, Summary: "this file is not UTF-8", Detail: "save it as UTF-8"}
 		}
 	}

@@ -147,6 +147,9 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 func parseKeys(block policies.Store, settings schema.Value) (*store.Keys, error) {
 	keys, err := store.ParseKeys(settings.String("encryption_identity"), settings.Strings("encryption_recipients"))
 	if err != nil {
+		if identity, ok := block.Settings.Get("encryption_identity").(policies.Secret); ok {
+			return nil, fmt.Errorf("store %s, whose key is in %s: %w", block.Name, identity.From(), err)
+		}
 		return nil, fmt.Errorf("store %s: %w", block.Name, err)
 	}
 	return keys, nil

@@ -32,7 +32,11 @@ Values are literals. There are no variables, operators or templates.
 | target pattern | 'platform/name', where '*' matches any characters. It is the only wildcard; to leave targets out, use 'exclude'. | '"ibmi/*"', '"*/QM1"' |
 | secret | 'env("NAME")' or 'file("path")', as the whole value. Only for passwords, keys, tokens and URLs that are marked as secret. | 'env("TOKEN")' |
 
-A relative path is resolved against the directory of the file that contains it. Files are UTF-8 and at most 1 MiB.
+A relative path is resolved against the directory of the file that contains it. A configuration file has at most 1 MiB. Configuration files, secret files, keys, certificates and 'known_hosts' are UTF-8, or UTF-16 with a byte order mark. The exception is the TLS files of the dashboard, which must have no byte order mark.
+
+A secret is one line, and its file may end with one line break. Only 'encryption_identity' and the secrets of plugins may have several lines.
+
+Text output shows letters outside ASCII as they were typed if 'LC_ALL', 'LC_CTYPE' or 'LANG' names a UTF-8 locale, and always on Windows. In other locales it escapes them, except in commands and edits that you are to paste. Control characters and invisible characters are always escaped.
 `
 	actionsSection = `
 ### Allowed actions

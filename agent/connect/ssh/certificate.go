@@ -4,11 +4,12 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"slices"
 	"time"
 
 	"golang.org/x/crypto/ssh"
+
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // certificateFile returns the path at which OpenSSH looks for the certificate of the key.
@@ -60,7 +61,7 @@ func (e Endpoint) withCertificates(keys []ssh.Signer) (signers []ssh.Signer, adv
 }
 
 func readCertificate(file string, key ssh.Signer) (ssh.Signer, error) {
-	content, err := os.ReadFile(file)
+	content, err := textfile.Read(file)
 	if err != nil {
 		return nil, err
 	}

@@ -17,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/internal/acl"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // hop is a server to log in to. Error messages tell the user to check settingNames.
@@ -121,7 +122,7 @@ func (e Endpoint) signers(ctx context.Context) ([]ssh.Signer, error) {
 		}
 		return signers, nil
 	}
-	pem, err := os.ReadFile(e.KeyFile)
+	pem, err := textfile.Read(e.KeyFile)
 	if err != nil {
 		return nil, fmt.Errorf(`reading "key_file": %w`, err)
 	}

@@ -14,6 +14,7 @@ import (
 
 	gossh "golang.org/x/crypto/ssh"
 	"golang.org/x/crypto/ssh/knownhosts"
+	"golang.org/x/text/encoding/unicode"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/connect/ssh"
@@ -40,6 +41,14 @@ func readFile(t *testing.T, path string) string {
 	content, err := os.ReadFile(path)
 	must(t, err)
 	return string(content)
+}
+
+// toUTF16 returns text as Windows PowerShell writes it.
+func toUTF16(t *testing.T, text string) string {
+	t.Helper()
+	encoded, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
+	must(t, err)
+	return encoded
 }
 
 // A host with several keys is accepted whichever of them is known.
@@ -69,6 +78,14 @@ func TestKnownHosts(t *testing.T) {
 		{"hashed ecdsa", line(knownhosts.HashHostname(name), server.HostKeys[1]), ""},
 		{"rsa", line(name, signer.PublicKey()), ""},
 		{"certificate authority", line("@cert-authority "+name, ca.PublicKey()), ""},
+		{"byte order mark", "\ufeff" + line(name, server.HostKeys[0]), ""},
+		{"UTF-16", toUTF16(t, strings.ReplaceAll(line(name, server.HostKeys[0]), "\n", "\r\n")), ""},
+		{"comment", strings.Replace(line("a,"+name, server.HostKeys[0]), "\n", " added for case 4711 on Friday\n", 1), ""},
+		{"revoked after a byte order mark", "\ufeff" + line("@revoked *", server.HostKeys[0]) + line(name, server.HostKeys[0]), "revoked"},
+		{"negated", line("*,!"+name, server.HostKeys[0]), "is not in"},
+		{"hash of another host", line(knownhosts.HashHostname("a"), server.HostKeys[0]), "is not in"},
+		{"joined files", line("a", ca.PublicKey()) + "\ufeff" + line(name, server.HostKeys[0]), server.KnownHosts + `:2 has an invisible or invalid character in \ufeff`},
+		{"cut key", line("a", ca.PublicKey()) + line(name, server.HostKeys[0])[:50], server.KnownHosts + ":2 has no complete public key"},
 		{"empty", "", "is not in " + server.KnownHosts},
 		{"other port", line("127.0.0.1", server.HostKeys[0]), "is not in"},
 		{"changed", "# comment\n" + line(name, ca.PublicKey()), "has changed and does not match " + server.KnownHosts + ":2"},
@@ -118,6 +135,8 @@ func TestPassphrase(t *testing.T) {
 		}
 	}
 	e.Passphrase = "correct horse"
+	must(t, connectError(t, newClient(e)))
+	writeFile(t, e.KeyFile, toUTF16(t, readFile(t, e.KeyFile)))
 	must(t, connectError(t, newClient(e)))
 }
 

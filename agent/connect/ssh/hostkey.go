@@ -2,12 +2,9 @@ package ssh
 
 import (
 	"bytes"
-	"crypto/ed25519"
 	"errors"
 	"fmt"
 	"net"
-	"os"
-	"path"
 	"slices"
 	"strings"
 
@@ -16,15 +13,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 )
-
-// knownHost is what a known_hosts file says about one server.
-type knownHost struct {
-	file, address string
-	name          string // without the port
-	check         ssh.HostKeyCallback
-	keys          []knownhosts.KnownKey
-	authorities   []ssh.PublicKey
-}
 
 // verifyHostKey makes config accept only the keys and certificate authorities that a
 // known_hosts file has for address.
@@ -43,65 +31,6 @@ func verifyHostKey(config *ssh.ClientConfig, file, address string) error {
 		return nil
 	}
 	return nil
-}
-
-func readKnownHost(file, address string) (*knownHost, error) {
-	content, err := os.ReadFile(file)
-	if err != nil {
-		return nil, err
-	}
-	check, err := knownhosts.New(file)
-	if err != nil {
-		return nil, err
-	}
-	// Checking a key that no host has returns the lines that match.
-	invalid, err := ssh.NewPublicKey(make(ed25519.PublicKey, ed25519.PublicKeySize))
-	if err != nil {
-		return nil, err
-	}
-	matching := new(knownhosts.KeyError)
-	errors.As(check(address, &net.TCPAddr{}, invalid), &matching)
-
-	name, _, _ := net.SplitHostPort(address) // route has joined them
-	h := &knownHost{file: file, address: address, name: name, check: check, keys: matching.Want}
-	for i, line := range bytes.Split(content, []byte("\n")) {
-		fields := strings.Fields(string(line))
-		if len(fields) < 4 || fields[0] != "@cert-authority" {
-			continue
-		}
-		isThisLine := func(k knownhosts.KnownKey) bool { return k.Line == i+1 }
-		matchesHash := strings.HasPrefix(fields[1], "|") && slices.ContainsFunc(h.keys, isThisLine)
-		h.keys = slices.DeleteFunc(h.keys, isThisLine)
-		key, _, _, _, err := ssh.ParseAuthorizedKey([]byte(fields[2] + " " + fields[3]))
-		if err == nil && (matchesHash || h.matches(fields[1])) {
-			h.authorities = append(h.authorities, key)
-		}
-	}
-	return h, nil
-}
-
-// matches applies the patterns of an authority as OpenSSH does, to the name with and without
-// its port. For package knownhosts, even * means only port 22.
-func (h *knownHost) matches(patterns string) bool {
-	found := false
-	for pattern := range strings.SplitSeq(patterns, ",") {
-		pattern, isNegated := strings.CutPrefix(pattern, "!")
-		if matchName(pattern, h.name) || matchName(pattern, knownhosts.Normalize(h.address)) {
-			if isNegated {
-				return false
-			}
-			found = true
-		}
-	}
-	return found
-}
-
-var patternEscapes = strings.NewReplacer(`[`, `\[`, `\`, `\\`)
-
-// matchName matches a name in lower case against a pattern with * and ?.
-func matchName(pattern, name string) bool {
-	isMatch, _ := path.Match(patternEscapes.Replace(strings.ToLower(pattern)), name) // every pattern is valid
-	return isMatch
 }
 
 // algorithms returns those that can be verified first, because a server with several keys
@@ -141,12 +70,14 @@ func (h *knownHost) verify(key ssh.PublicKey) error {
 		return fmt.Errorf("has changed and does not match %s:%d; replace that line only if the host's administrator confirms the new key", h.file, h.keys[0].Line)
 	case len(h.authorities) > 0:
 		return fmt.Errorf("has no certificate and is not in %s; set HostCertificate in the host's sshd_config; see docs/platforms/ssh.md", h.file)
+	case h.invalidLine != nil:
+		return fmt.Errorf("is not in %s, but %w; correct that line, or verify the fingerprint and add the key with ssh-keyscan", h.file, h.invalidLine)
 	}
 	return fmt.Errorf("is not in %s; verify the fingerprint, then add the key with ssh-keyscan", h.file)
 }
 
 func (h *knownHost) isRevoked(key ssh.PublicKey) bool {
-	return errors.As(h.check(h.address, &net.TCPAddr{}, key), new(*knownhosts.RevokedError))
+	return slices.ContainsFunc(h.revoked, func(k ssh.PublicKey) bool { return isSameKey(k, plainKey(key)) })
 }
 
 func (h *knownHost) verifyCertificate(cert *ssh.Certificate) error {

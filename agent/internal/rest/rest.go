@@ -24,6 +24,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/tlsconfig"
 	"github.com/mqhk/mqhk/internal/acl"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // Settings configure a [Client]. Errors refer to them by their names in a connection block.
@@ -83,16 +84,29 @@ func (s Settings) tlsConfig() (*tls.Config, error) {
 		return nil, err
 	}
 	if s.CertFile != "" {
-		certificate, err := tls.LoadX509KeyPair(s.CertFile, s.KeyFile)
-		if err == nil {
-			err = acl.CheckPrivate(s.KeyFile)
-		}
+		certificate, err := s.readKeyPair()
 		if err != nil {
 			return nil, fmt.Errorf(`"cert_file" and "key_file": %w`, err)
 		}
 		config.Certificates = []tls.Certificate{certificate}
 	}
 	return config, nil
+}
+
+func (s Settings) readKeyPair() (tls.Certificate, error) {
+	certificate, err := textfile.Read(s.CertFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	key, err := textfile.Read(s.KeyFile)
+	if err != nil {
+		return tls.Certificate{}, err
+	}
+	pair, err := tls.X509KeyPair(certificate, key)
+	if err != nil {
+		return tls.Certificate{}, fmt.Errorf("%s and %s: %w", s.CertFile, s.KeyFile, err)
+	}
+	return pair, acl.CheckPrivate(s.KeyFile)
 }
 
 // Settings returns the client's settings, with defaults applied.

@@ -5,7 +5,8 @@ import (
 	"crypto/tls"
 	"crypto/x509"
 	"fmt"
-	"os"
+
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // New returns the settings of a client that trusts the certificates in caFile or, if caFile
@@ -15,7 +16,7 @@ func New(caFile string) (*tls.Config, error) {
 	if caFile == "" {
 		return config, nil
 	}
-	pem, err := os.ReadFile(caFile)
+	pem, err := textfile.Read(caFile)
 	if err != nil {
 		return nil, fmt.Errorf(`"ca_file": %w`, err)
 	}

@@ -1,16 +1,15 @@
 package mqini
 
 import (
-	"bytes"
 	"fmt"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
-	textunicode "golang.org/x/text/encoding/unicode"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 var (
@@ -199,7 +198,7 @@ func splitWords(text string) (words []string, closed bool) {
 // decodeLines splits a file into UTF-8 lines. A line that is not valid UTF-8 is decoded
 // as ISO 8859-1. A wrong guess is harmless, because MQ names and keywords are ASCII.
 func decodeLines(body []byte) []string {
-	text := strings.TrimPrefix(decodeUTF16(body), "\ufeff")
+	text := string(textfile.Decode(body))
 	text = strings.ReplaceAll(strings.ReplaceAll(text, "\r\n", "\n"), "\r", "\n")
 	lines := strings.Split(text, "\n")
 	for i, line := range lines {
@@ -208,15 +207,4 @@ func decodeLines(body []byte) []string {
 		}
 	}
 	return lines
-}
-
-// decodeUTF16 converts body to UTF-8 if it has a UTF-16 byte order mark, which Windows
-// editors may write. It ignores a trailing odd byte.
-func decodeUTF16(body []byte) string {
-	if !bytes.HasPrefix(body, []byte("\xff\xfe")) && !bytes.HasPrefix(body, []byte("\xfe\xff")) {
-		return string(body)
-	}
-	decoder := textunicode.UTF16(textunicode.LittleEndian, textunicode.UseBOM).NewDecoder()
-	decoded, _ := decoder.Bytes(body[:len(body)-len(body)%2]) // invalid input becomes U+FFFD
-	return string(decoded)
 }

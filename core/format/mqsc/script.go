@@ -8,6 +8,8 @@ import (
 	"unicode/utf8"
 
 	"golang.org/x/text/encoding/charmap"
+
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // Statement is a command in a script. Line and Column are the position of its verb, and
@@ -133,7 +135,7 @@ func (p *commandParser) skipCommand(start int) {
 // decodeScript converts a script to UTF-8, decoding invalid lines as Windows-1252. It
 // removes the byte order mark and trailing Ctrl-Z that Windows editors write.
 func decodeScript(body []byte) string {
-	text := strings.TrimPrefix(string(body), "\ufeff")
+	text := string(textfile.Decode(body))
 	text = strings.TrimSuffix(text, "\x1a")
 	if utf8.ValidString(text) {
 		return text

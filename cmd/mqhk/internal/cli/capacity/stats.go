@@ -1,10 +1,10 @@
 package capacity
 
 import (
+	"bytes"
 	"cmp"
 	"fmt"
 	"maps"
-	"os"
 	"path/filepath"
 	"slices"
 	"time"
@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/qesd"
 	"github.com/mqhk/mqhk/core/sizing"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // A figure is clearly worse if it has doubled, and has risen by enough to matter.
@@ -92,12 +93,11 @@ func readRecords(files []string) ([]qesd.Record, error) {
 	var all []qesd.Record
 	seen := map[qesd.Record]bool{}
 	for _, name := range files {
-		file, err := os.Open(filepath.Clean(name))
+		text, err := textfile.Read(filepath.Clean(name))
 		if err != nil {
 			return nil, cliutil.Usage(err)
 		}
-		records, err := qesd.Read(file)
-		_ = file.Close() // read-only
+		records, err := qesd.Read(bytes.NewReader(text))
 		if err != nil {
 			return nil, cliutil.Usagef("reading %s: %w; give a complete SMF-QESD.csv from mqsmfcsv, with its headings", name, err)
 		}

@@ -3,7 +3,6 @@ package recovercmd
 import (
 	"cmp"
 	"errors"
-	"os"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/platform"
@@ -11,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/runbook"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 var (
@@ -46,7 +46,7 @@ func (o *runbookOptions) readPrints(target string) (set platform.RecoverySet, er
 	var problems []runbook.Problem
 	for _, arg := range o.prints {
 		name, file := cutMember(arg)
-		content, err := os.ReadFile(file)
+		content, err := textfile.Read(file)
 		if err != nil {
 			return set, cliutil.Usagef("--print: %w", err)
 		}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"net"
-	"os"
 	"strings"
 	"time"
 
@@ -14,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/server"
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 func (a *app) serveCommand() *cobra.Command {
@@ -34,7 +34,7 @@ minute by minute until the backup is due to end.`,
 			if opts.User == "" || passwordFile == "" {
 				return cliutil.Usagef("specify --user and --password-file; clients log in with them")
 			}
-			password, err := os.ReadFile(passwordFile)
+			password, err := textfile.Read(passwordFile)
 			if err != nil {
 				return cliutil.Usagef("--password-file: %w; specify a file that contains the password", err)
 			}

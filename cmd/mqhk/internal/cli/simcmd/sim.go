@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"io"
-	"os"
 	"path/filepath"
 	"strings"
 	"time"
@@ -16,6 +15,7 @@ import (
 
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/sim"
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // app holds the state shared by the sim subcommands.
@@ -108,9 +108,9 @@ func absPath(name string) string {
 func readInput(cmd *cobra.Command, file string) ([]byte, error) {
 	if file == "-" {
 		content, err := io.ReadAll(cmd.InOrStdin())
-		return content, withExitCode(err)
+		return textfile.Decode(content), withExitCode(err)
 	}
-	content, err := os.ReadFile(file)
+	content, err := textfile.Read(file)
 	if err != nil {
 		return nil, cliutil.Usagef("%w; specify a readable file, or - for standard input", err)
 	}
