@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -260,7 +261,7 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 		writeTasks(out, status.Targets)
 	}
 	if status.State == monitor.Unknown {
-		out.Printf("%s\n", report.Printable(noRunText(status)))
+		out.Printf("%s\n", plaintext.Escape(noRunText(status)))
 	}
 	writeActiveHolds(out, status)
 	writeOpenActions(out, "in progress", status.InProgress, verbose)
@@ -293,7 +294,7 @@ func writeOpenActions(out *cliutil.Text, label string, actions []service.Unresol
 	}
 	for _, group := range repeat.Group(actions, withoutObject) {
 		first := group[0]
-		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return report.Printable(a.Object) })
+		objects := repeat.Range(group, func(a service.UnresolvedAction) string { return plaintext.Escape(a.Object) })
 		line := fmt.Sprintf("%s %s: %s %s, %s", first.Target, label, first.Kind, objects, first.State)
 		if verbose {
 			line += " (run " + first.Run + ")"
@@ -383,7 +384,7 @@ func writeEffects(out *cliutil.Text, cause fleet.Finding, verbose bool) {
 		lines = cause.EffectSummary()
 	}
 	for _, line := range lines {
-		out.Printf("    also on %s: ", report.Printable(cause.Target))
+		out.Printf("    also on %s: ", plaintext.Escape(cause.Target))
 		out.Wrapped(continuation, strings.ReplaceAll(line, "\n", "; "))
 	}
 }

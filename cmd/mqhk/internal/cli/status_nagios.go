@@ -9,9 +9,9 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
+	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
 // formatNagios is the value of --format with which mqhk status is a Nagios plugin; see
@@ -77,7 +77,7 @@ func nagiosHeadline(state monitor.State, text string) string {
 func (a *app) printNagios(lines ...string) error {
 	var out strings.Builder
 	for _, line := range lines {
-		line = report.Printable(strings.ReplaceAll(line, "\n", "; "))
+		line = plaintext.Escape(strings.ReplaceAll(line, "\n", "; "))
 		out.WriteString(strings.ReplaceAll(line, "|", `\x7c`) + "\n")
 	}
 	return a.Print(out.String())
