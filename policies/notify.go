@@ -79,7 +79,7 @@ var channelArguments = map[string]struct{ required, optional []string }{
 }
 
 func (r *reader) readChannel(b *block) {
-	c := Channel{On: []Event{OnCritical, OnResolved}, Targets: []string{"*/*"}, CAFile: b.path("ca_file")}
+	c := Channel{On: []Event{OnCritical, OnWarning, OnResolved}, Targets: []string{"*/*"}, CAFile: b.path("ca_file")}
 	c.Name, c.At = r.label(b, 0)
 	b.decode(&c)
 	r.readPatterns(b, checkOverridePattern)

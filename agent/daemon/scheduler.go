@@ -105,6 +105,7 @@ type Scheduler struct {
 	customSlots *semaphore.Weighted // likewise
 	watchSlots  *semaphore.Weighted // separate, so that watches and runs do not delay each other
 	updates     chan []schedule.Entry
+	lastTurn    atomic.Pointer[loopTurn] // nil before the loop starts
 
 	mu        sync.Mutex
 	tasks     map[string][]*Task       // by name of the schedule entry; the latest version of each
@@ -176,7 +177,7 @@ func (s *Scheduler) serve(ctx context.Context, tasks []Task, watched []mq.Target
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
-		schedule.Loop(ctx, s.register(tasks, watched, false), s.updates, s.Clock, s)
+		s.loop(ctx, s.register(tasks, watched, false))
 	}()
 	<-ctx.Done()
 	s.Log.Info("agent stopping", "reason", context.Cause(ctx))

@@ -3,6 +3,7 @@ package daemon
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -126,6 +127,21 @@ func (d *Daemon) beatUntil(ctx context.Context, stopped <-chan struct{}) {
 		case <-time.After(delay):
 		}
 	}
+}
+
+// SetListenAlarm records that this agent cannot open its port or, if failure is nil, that it has opened it.
+func (d *Daemon) SetListenAlarm(ctx context.Context, failure error) error {
+	l := d.Ledger()
+	if l == nil {
+		return ErrNoLedger
+	}
+	ctx, cancel := context.WithTimeout(ctx, recordTimeout)
+	defer cancel()
+	if failure != nil {
+		host, _ := os.Hostname() // an empty name only makes the message less useful
+		failure = fmt.Errorf("agent %d on %s: %w", os.Getpid(), host, failure)
+	}
+	return l.SetAlarm(ctx, ledger.Alarm{Command: ledger.ListenCommand, Object: d.heartbeat.id}, failure)
 }
 
 // Version returns the version of mqhk.

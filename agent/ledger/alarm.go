@@ -17,6 +17,9 @@ const (
 	RestoreCommand = "archive restore"
 )
 
+// ListenCommand is in the [Alarm] of an agent that cannot open its port. The object is the ID of that agent.
+const ListenCommand = "serving the dashboard and metrics"
+
 // Alarm is the finding of an operation outside a run, such as a verification that found a
 // damaged copy, or a notification that was not delivered. Package monitor decides when it ends.
 type Alarm struct {
@@ -84,7 +87,7 @@ func (l *Ledger) ReplaceAlarms(ctx context.Context, rechecked func(Alarm) bool, 
 // clears it. Only a change adds a row to the audit log.
 func (l *Ledger) SetAlarm(ctx context.Context, alarm Alarm, failure error) error {
 	isSame := func(a Alarm) bool {
-		return a.Command == alarm.Command && a.Target == alarm.Target
+		return a.Command == alarm.Command && a.Target == alarm.Target && (alarm.Object == "" || a.Object == alarm.Object)
 	}
 	active, err := l.Alarms(ctx)
 	switch {

@@ -278,6 +278,9 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 	}
 	f.Remedy = advice + " The finding ends when " + ending + "."
 	switch {
+	case a.Command == ledger.ListenCommand:
+		f.Severity = finding.Warning
+		f.Remedy = "Housekeeping goes on, and the agent opens the port as soon as it can. Stop the program that has the port, or restart the agent with another --listen."
 	case a.Command != ledger.PruneCommand:
 	case a.Code == finding.RunStopped:
 		f.Remedy = InterruptedPruneRemedy(a.Store)

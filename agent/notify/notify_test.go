@@ -38,9 +38,18 @@ func withDaemon(t *testing.T, channels string, test func(*testing.T, *fakeDaemon
 	})
 }
 
+func TestWarningsAreSentUnlessLeftOut(t *testing.T) {
+	for on, want := range map[string]string{"": "1 critical, 1 warning on QM1", `on = ["critical", "resolved"]`: found} {
+		withDaemon(t, hook("ops", on), func(t *testing.T, d *fakeDaemon, in *inbox) {
+			d.run("QM1", "", structureFailed("APP1 failed"), finding.New(finding.NotSaved, "a warning"))
+			in.expect(t, awhile, want)
+		})
+	}
+}
+
 func TestFindingIsSentOnce(t *testing.T) {
 	withDaemon(t, hook("ops"), func(t *testing.T, d *fakeDaemon, in *inbox) {
-		d.run("QM1", "", structureFailed("APP1 failed 59 minutes ago at E0F1A2B3C4D5, see S0000012.LOG"), finding.New(finding.NotSaved, "a warning"))
+		d.run("QM1", "", structureFailed("APP1 failed 59 minutes ago at E0F1A2B3C4D5, see S0000012.LOG"))
 		m := in.expect(t, awhile, found)
 		wantText(t, m.Text, "APP1 failed", "What to do: ", "mqhk history ")
 		d.run("QM1", "", structureFailed("APP1 failed 2 hours ago at E0F1A2B3FFFF, see S0000013.LOG"))

@@ -45,8 +45,7 @@ type handler struct {
 func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) http.Handler {
 	h := &handler{daemon: d, stopErr: ctx.Err, pages: semaphore.NewWeighted(maxConcurrentPages), stores: newStoreReader(d.StoreContents)}
 	mux := http.NewServeMux()
-	// The server runs only as long as the scheduler, so any answer shows that both are running.
-	mux.HandleFunc("/livez", func(w http.ResponseWriter, _ *http.Request) { writeText(w, http.StatusOK, "ok") })
+	mux.HandleFunc("/livez", h.serveLiveness)
 	mux.HandleFunc("/readyz", h.serveReadiness)
 	mux.Handle("/metrics", metrics)
 	mux.Handle("/style.css", asset("text/css; charset=utf-8", report.StyleSheet()+styleSheet))
@@ -77,6 +76,14 @@ func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) htt
 		}
 		mux.ServeHTTP(w, r)
 	})
+}
+
+func (h *handler) serveLiveness(w http.ResponseWriter, _ *http.Request) {
+	if h.daemon.IsHung() {
+		writeText(w, http.StatusServiceUnavailable, "the scheduler hangs; restart the agent")
+		return
+	}
+	writeText(w, http.StatusOK, "ok")
 }
 
 // serveReadiness answers "ok", or lists the reasons why the agent cannot do its work.

@@ -5,6 +5,7 @@ package web
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log"
 	"log/slog"
 	"net"
@@ -31,6 +32,10 @@ type Server struct {
 	serving  sync.WaitGroup
 }
 
+// UnavailableError is an error of [Listen] that may pass: another program has the port, or the
+// network is not up yet.
+type UnavailableError struct{ error }
+
 // Listen validates the options and opens the port. It refuses an address that other hosts
 // can reach, unless both TLS and authentication are configured.
 func Listen(options Options, logger *slog.Logger) (*Server, error) {
@@ -51,6 +56,9 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 	}
 	// A name is resolved only once, so the address that is checked is the one that is opened.
 	address, err := net.ResolveTCPAddr("tcp", options.Address)
+	if dnsErr, ok := errors.AsType[*net.DNSError](err); ok && !dnsErr.IsNotFound {
+		return nil, UnavailableError{fmt.Errorf("--listen %s: %w", options.Address, err)}
+	}
 	if err != nil {
 		return nil, fmt.Errorf("--listen %s: %w; use HOST:PORT, such as 127.0.0.1:9464", options.Address, err)
 	}
@@ -63,7 +71,10 @@ func Listen(options Options, logger *slog.Logger) (*Server, error) {
 		if cause := errors.Unwrap(err); cause != nil {
 			err = cause // without the address, which the message already has
 		}
-		return nil, fmt.Errorf("--listen %s: %w; choose another address or port", options.Address, err)
+		if errors.Is(err, fs.ErrPermission) {
+			return nil, fmt.Errorf("--listen %s: %w; choose another address or port", options.Address, err)
+		}
+		return nil, UnavailableError{fmt.Errorf("--listen %s: %w", options.Address, err)}
 	}
 	return s, nil
 }

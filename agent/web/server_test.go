@@ -119,8 +119,8 @@ func TestListenErrors(t *testing.T) {
 		{remote, tlsSection + "  client_auth_type: RequireAndVerifyClientCert\n", "configure authentication"},
 		{remote, tlsSection + "  client_auth_type: VerifyClientCertIfGiven\n  client_ca_file: cert.pem\n", "configure authentication"},
 		// These pass the check, and fail only because the host does not have the address.
-		{remote, tlsSection + usersSection("ops"), "choose another address"},
-		{remote, tlsSection + clientSection, "choose another address"},
+		{remote, tlsSection + usersSection("ops"), ": bind: "},
+		{remote, tlsSection + clientSection, ": bind: "},
 		{busy.Addr().String(), "", "--listen " + busy.Addr().String() + ": bind: "},
 		{"9464", "", "use HOST:PORT"},
 		{local, "basic_auth_users:\n  ops: " + password, `web.yml: basic_auth_users: the password of "ops" is not a bcrypt hash`},
@@ -137,7 +137,7 @@ func TestListenErrors(t *testing.T) {
 		s, err := Listen(options, slog.New(slog.DiscardHandler))
 		if err == nil {
 			s.Close()
-			if test.want != "choose another address" { // some hosts can bind any address
+			if test.want != ": bind: " { // some hosts can bind any address
 				t.Errorf("%s with %q was accepted", test.address, test.config)
 			}
 		} else if text := err.Error(); !strings.Contains(text, test.want) || !strings.HasPrefix(text, "--") || strings.Contains(text, "\n") || strings.Contains(text, password) {

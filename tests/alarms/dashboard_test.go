@@ -155,7 +155,6 @@ func TestAgentWithBrowser(t *testing.T) {
 
 	t.Run("flags", func(t *testing.T) {
 		for _, test := range []struct{ flags, want string }{
-			{"--listen " + strings.TrimPrefix(base, "http://"), "choose another address or port"},
 			{"--listen :9464", "configure TLS and authentication"},
 			{"--listen 127.0.0.1:0 --web-config missing.yml", "--web-config missing.yml: "},
 			{"--web-config web.yml", "--web-config needs --listen"},

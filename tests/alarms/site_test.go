@@ -26,18 +26,18 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// The channels of a site. The pager has the default events; the chat also has warnings.
+// The channels of a site. The chat has the default events, and the pager has no warnings.
 const pager, chat = "/pager", "/chat"
 
 const channels = `
 notify "pager" {
   kind = "webhook"
   url  = "%[1]s/pager"
+  on   = ["critical", "resolved"]
 }
 notify "chat" {
   kind = "webhook"
   url  = "%[1]s/chat"
-  on   = ["critical", "warning", "resolved"]
 }`
 
 // site is a configuration, a ledger and an estate, and the receiver of their notifications.

@@ -163,11 +163,17 @@ func (f *Fleet) alarmObservations(target mq.Target, now time.Time) []logged {
 		isAboutTarget := a.Target == target.Name || a.Command == ledger.VerifyCommand && a.Target == target.ManagerName()
 		isManual := a.Command == ledger.RestoreCommand || a.Command == ledger.PruneCommand
 		hasExpired := isManual && now.Sub(a.At) >= manualFailureAge
-		if isAboutTarget && !hasExpired && !f.isStoreRemoved(a) {
+		if isAboutTarget && !hasExpired && !f.isStoreRemoved(a) && !f.hasAgentEnded(a) {
 			observations = append(observations, logged{Observation: monitor.AlarmFinding(a).Source, seq: a.ID})
 		}
 	}
 	return observations
+}
+
+// hasAgentEnded reports whether an alarm is about the port of an agent that is no longer running.
+func (f *Fleet) hasAgentEnded(a ledger.Alarm) bool {
+	isItsAgent := func(agent ledger.Agent) bool { return agent.ID == a.Object && agent.IsRunning() }
+	return a.Command == ledger.ListenCommand && !slices.ContainsFunc(f.agents, isItsAgent)
 }
 
 // isStoreRemoved reports whether an alarm is about a store that has left the configuration. If a

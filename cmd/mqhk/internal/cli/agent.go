@@ -3,8 +3,6 @@ package cli
 import (
 	"context"
 	"errors"
-	"net"
-	"os"
 	"os/signal"
 	"syscall"
 
@@ -49,6 +47,9 @@ read, and reports config-invalid. It begins its work when the files are correcte
 Only a mistake in its flags, its user or its state directory makes it exit with
 status 4. See docs/guides/operating.md.
 
+If the port of --listen is in use, the agent works without the dashboard, has a
+warning in the status, and opens the port when it becomes free.
+
 SIGTERM or SIGINT stops the agent. It waits up to a minute for the current
 actions, records the runs, and exits with 0. When it starts again, it finishes
 their work. A second signal ends it at once. See docs/guides/scheduling.md.
@@ -88,12 +89,11 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 		a.SetStopsBySignal()
 		a.ExtendGrace(daemon.DefaultStopTimeout + notify.StopTimeout)
 		if webOptions.Address != "" {
-			server, err := web.Listen(webOptions, a.Log)
+			stop, err := serveWeb(ctx, d, webOptions)
 			if err != nil {
 				return cliutil.Usage(err)
 			}
-			defer server.Close()
-			server.Start(web.NewHandler(ctx, d, metrics.Handler(d)))
+			defer stop()
 		}
 		if metricsFile != "" {
 			stop, err := metrics.StartFile(d, metricsFile, a.Log)
@@ -104,7 +104,8 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 		}
 		stopNotifications := notify.Start(ctx, d, d.Log)
 		defer stopNotifications()
-		notifySystemd(ctx, d)
+		stopWatchdog := notifySystemd(ctx, d)
+		defer stopWatchdog()
 		a.onAgentReady()
 		return d.Serve(ctx)
 	})
@@ -115,32 +116,4 @@ func (a *app) runAgent(ctx context.Context, selection service.Selection, metrics
 		return cliutil.Exit(cliutil.ExitInterrupted, err)
 	}
 	return err
-}
-
-// notifySystemd tells systemd that the agent has started, and later whether its
-// configuration is valid; see sd_notify(3). It does nothing outside a Type=notify service.
-// (The package go-systemd/daemon does not build for AIX.)
-func notifySystemd(ctx context.Context, d *daemon.Daemon) {
-	socket := os.Getenv("NOTIFY_SOCKET")
-	if socket == "" {
-		return
-	}
-	send := func(state string) {
-		conn, err := new(net.Dialer).DialContext(ctx, "unixgram", socket)
-		if err == nil {
-			_, err = conn.Write([]byte(state))
-			conn.Close()
-		}
-		if err != nil {
-			d.Log.Warn("cannot notify systemd", "err", err)
-		}
-	}
-	send("READY=1")
-	d.OnReload(func() {
-		if d.ConfigError() != nil {
-			send("STATUS=The configuration is invalid; deletions are suspended")
-		} else {
-			send("STATUS=")
-		}
-	})
 }

@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
+	"strings"
 	"syscall"
 	"time"
 
@@ -223,6 +224,9 @@ func (a *app) setUpLog(cmd *cobra.Command) error {
 	level := slog.LevelInfo
 	if _, ok := cmd.Annotations[annotationReport]; ok {
 		level = slog.LevelWarn // the report says what was done
+	}
+	if strings.EqualFold(a.Format, formatNagios) {
+		level = slog.LevelError // a monitor that merges both streams would show a log line as the summary
 	}
 	if a.logLevel != "" {
 		if err := level.UnmarshalText([]byte(a.logLevel)); err != nil {

@@ -183,8 +183,13 @@ func (c healthCase) check(t *testing.T) {
 		notify.Start(ctx, d, d.Log)() // stopping delivers the pending messages
 		return nil
 	}))
-	if close(messages); len(messages) > 0 || c.state == monitor.Critical {
-		shows("notification", testrun.Receive(t, messages), "mqhk: %s: ")
+	if close(messages); len(messages) > 0 || c.state.Compare(monitor.Warning) <= 0 {
+		shows("notification", testrun.Receive(t, messages), `"title":"mqhk: (\d+ )?%s\b`)
+	}
+	code, text := command("status", "--format", "nagios")
+	shows("nagios", text, `^MQHK %s: `)
+	if code != nagiosExitCodes[c.state] {
+		t.Errorf("status --format nagios exits with %d", code)
 	}
 	for _, limit := range []monitor.State{monitor.Warning, monitor.Critical} {
 		code, text := command("status", "--fail-on", string(limit))
