@@ -122,6 +122,8 @@ func TestLoadUnreadable(t *testing.T) {
 	tests := []struct{ path, want string }{
 		{filepath.Join(dir, "absent"), "absent: cannot read file"},
 		{inner, "sub.hcl is not a regular file"},
+		{write("utf16.hcl", "#\x00\n\x00"), "utf16.hcl:1:1: this file is not UTF-8"},
+		{write("mac.hcl", "# x\rpolicy \"p\" {}\r"), "mac.hcl:1:1: the lines of this file end with CR"},
 		{write("latin1.hcl", "# x\n  # caf\xe9"), "latin1.hcl:2:1: this file is not UTF-8"},
 		{write("large.hcl", strings.Repeat("#", maxFileSize+1)), "more than 1048576 bytes"},
 		{write("deep.hcl", "a = "+strings.Repeat("[", 100000)), "deep.hcl:1:37: nested too deeply"},

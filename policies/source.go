@@ -59,6 +59,9 @@ func readSource(name string) (*source, *Diagnostic) {
 // editors write must not affect a policy or its digest.
 func newSource(name string, text []byte) (*source, *Diagnostic) {
 	text = bytes.ReplaceAll(textfile.Decode(text), []byte("\r\n"), []byte("\n"))
+	if bytes.Contains(text, []byte("\r")) && !bytes.Contains(text, []byte("\n")) { // a comment would hide all that follows
+		return nil, &Diagnostic{File: name, Line: 1, Column: 1, Summary: "the lines of this file end with CR", Detail: "save it with LF or CRLF line endings"}
+	}
 	for i, line := range bytes.Split(text, []byte("\n")) {
 		if !utf8.Valid(line) || bytes.Contains(line, []byte{0}) { // as in UTF-16 without a byte order mark
 			return nil, &Diagnostic{File: name, Line: i + 1, Column: 1, Summary: "this file is not UTF-8", Detail: "save it as UTF-8"}

@@ -37,7 +37,11 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 		}
 		return nil, nil
 	}
-	identities, err := age.ParseIdentities(strings.NewReader(identity))
+	var trimmed strings.Builder // package age rejects spaces around a key, and a line of spaces
+	for line := range strings.Lines(identity) {
+		trimmed.WriteString(strings.TrimSpace(line) + "\n")
+	}
+	identities, err := age.ParseIdentities(strings.NewReader(trimmed.String()))
 	if err != nil { // err may quote a part of the key
 		return nil, errors.New(`"encryption_identity" is not an age secret key; use the output of age-keygen, with one AGE-SECRET-KEY-... per line`)
 	}

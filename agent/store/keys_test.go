@@ -218,3 +218,10 @@ func RunRestoreWithoutMqhk(t *testing.T, option func(*testing.T, *Config)) {
 		t.Error("the commands accept a wrong SHA-256")
 	}
 }
+
+func TestParseKeysIgnoresSpaces(t *testing.T) {
+	secret, _ := newKey(t)
+	if _, err := ParseKeys("  \n # a comment\r\n"+secret+" \n\t\n", nil); err != nil {
+		t.Error(err)
+	}
+}

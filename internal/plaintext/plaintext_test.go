@@ -63,7 +63,7 @@ func TestAnyText(t *testing.T) {
 			t.Fatalf("%q is not ASCII", EscapeASCII(text))
 		}
 
-		runes := []rune(text)
+		runes := []rune(strings.ReplaceAll(text, "`", ""))
 		valid := string(runes)
 		encoded, _ := json.Marshal(valid)
 		var decoded string
@@ -80,4 +80,13 @@ func TestAnyText(t *testing.T) {
 			t.Fatalf("Truncate(%q, %d) = %q, want %q", valid, limit, got, want)
 		}
 	})
+}
+
+func TestTruncateCutsNoCommand(t *testing.T) {
+	const text = "run `rm -r /a/b` or `x"
+	for limit, want := range map[int]string{3: "run...", 13: "run ...", 16: "run `rm -r /a/b`...", 21: "run `rm -r /a/b` or `...", 22: text} {
+		if got := Truncate(text, limit); got != want {
+			t.Errorf("limit %d: got %q, want %q", limit, got, want)
+		}
+	}
 }

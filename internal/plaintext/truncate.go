@@ -1,11 +1,21 @@
 package plaintext
 
-import "fmt"
+import (
+	"fmt"
+	"strings"
+)
 
-// Truncate returns the first limit characters of text, followed by "..." if there are more.
+// Truncate returns the first limit characters of text, followed by "..." if there are more. It
+// leaves out a command between backquotes that does not fit, because a part of a command could do
+// something else.
 func Truncate(text string, limit int) string {
-	if head := fmt.Sprintf("%.*s", limit, text); len(head) < len(text) {
-		return head + "..."
+	head := fmt.Sprintf("%.*s", limit, text)
+	if len(head) == len(text) {
+		return text
 	}
-	return text
+	isInCommand := strings.Count(head, "`")%2 == 1 && strings.Contains(text[len(head):], "`")
+	if isInCommand {
+		head, _, _ = strings.CutLast(head, "`")
+	}
+	return head + "..."
 }
