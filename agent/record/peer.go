@@ -78,24 +78,45 @@ func (w Watch) NextPeers(others []Watch) map[string]Peer {
 	return peers
 }
 
-// mayBeStandbyOf reports whether w is a standby while active has the active instance.
-//
-// It is false if active has a clone, because w could belong to either, and both have the same QMID. The
-// exception is a clone that w has run beside too. It is also false while a target among all has never
-// been watched, because that target could be such a clone.
+// mayBeStandbyOf reports whether w is a standby while active has the active instance, and no third target
+// could be the one that w stands by for. A clone has the QMID of its original, so nothing else tells
+// which of the two w belongs to. The third targets are those in all, and the earlier peers of w.
 func (w Watch) mayBeStandbyOf(active Watch, all []Watch) bool {
 	if !w.SharesLog || w.Failures > 0 || !active.IsActive() || active.Activity.QMID == "" {
 		return false
 	}
-	if w.Peers[active.Target] == (Peer{QMID: active.Activity.QMID}) { // it was decided before
+	if w.isPeerOf(active.Target, active.Activity.QMID) { // it was decided before
 		return true
 	}
+	thirds := map[string]Watch{}
+	for _, name := range w.OtherInstances() {
+		thirds[name] = Watch{Target: name} // unless all has its watch
+	}
 	for _, other := range all {
-		isClone := other.IsCloneOf(active) || other.RunsBeside(active)
-		isUnseen := other.At.IsZero() && other.Failures == 0
-		if isUnseen || isClone && !w.IsCloneOf(other) {
+		thirds[other.Target] = other
+	}
+	delete(thirds, w.Target)
+	delete(thirds, active.Target)
+	for _, third := range thirds {
+		if third.mayRunOtherLogThan(active) && !w.IsCloneOf(third) {
 			return false
 		}
 	}
 	return true
+}
+
+// isPeerOf reports whether w or the named target was a standby while the other was active with a QMID.
+func (w Watch) isPeerOf(target, qmid string) bool { return w.Peers[target] == Peer{QMID: qmid} }
+
+// mayRunOtherLogThan reports whether w is a clone or the original of active, or is not known to be neither.
+func (w Watch) mayRunOtherLogThan(active Watch) bool {
+	switch {
+	case w.IsCloneOf(active), w.RunsBeside(active):
+		return true
+	case w.Retired != nil, w.Activity.IsOtherManager(active.Activity):
+		return false
+	case w.At.IsZero(), w.Failures > 0: // it may be active
+		return !active.HasSameLog(w)
+	}
+	return !w.Standby && w.Activity.QMID != "" && !w.IsActive() && !active.HasSameLog(w) // it is stopped
 }
