@@ -87,6 +87,9 @@ func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax
 		}
 	}
 	s := setting{name: attribute.Name, namePos: r.source.pos(attribute.NameRange), value: v}
+	if b.Name != "config" {
+		r.checkDuration(s)
+	}
 	if field.Name != "" {
 		field.Secret = field.Secret || isWebhookURL && v.kind == secretValue
 		s.converted = convert(v, field, r.diags)

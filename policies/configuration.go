@@ -160,7 +160,7 @@ func (c *Configuration) fromFile(path string) ([]Policy, error) {
 		policies[i].External = true
 		diags = append(diags, c.checkBase(p)...)
 		diags = append(diags, c.checkStoreReferences(p)...)
-		policies[i].Warnings = c.checkTargetLabel(p)
+		policies[i].Warnings = c.checkTargetNames(p)
 		diags = append(diags, policies[i].Warnings...)
 		c.markExternalStores(p.Tasks)
 	}

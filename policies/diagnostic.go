@@ -25,6 +25,8 @@ type Diagnostic struct {
 
 	before string // part of Source before the problem
 	marked string // part of Source that has the problem; it is underlined with carets (^)
+
+	isMisreading bool // see misreading.go
 }
 
 // String formats the diagnostic on one line.

@@ -203,12 +203,6 @@ func (p Policy) BlockHasComments() bool {
 
 var commentStart = lazyregexp.New(`(?:^|\s)(?:#|//|/\*)`)
 
-// CanLabelBlock reports whether a target block with this label would be free of errors.
-func (c *Configuration) CanLabelBlock(label string) bool {
-	p := Policy{Target: label, targetBlock: &block{labelsAt: []Position{{}}}}
-	return c.checkTargetLabel(p).err() == nil
-}
-
 // SetsModePlan reports whether a task stays in mode plan if its policy or target block sets apply.
 func (p Policy) SetsModePlan(t Task) bool {
 	written := p.written.find("task", t.Plugin, t.Name)

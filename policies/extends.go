@@ -26,7 +26,7 @@ func (r *reader) extend(b *block) *block {
 		r.diags.warn(own.at, "no timezone", noTimezoneHint)
 	}
 	r.checkTaskHeaders(b, merged)
-	r.readPatterns(b, checkOverridePattern)
+	r.check(b, "targets", "invalid target pattern", checkOverridePattern)
 	for _, task := range merged.all("task") {
 		if b.valid("store") && !selectOnlyZOS(task.list("targets")) {
 			task.args["store"] = b.args["store"]

@@ -142,7 +142,7 @@ func TestExtendsWarnings(t *testing.T) {
 		`schedule { cron = "0 3 * * *" }`:         "3:1: warning: no timezone",
 		`schedule { timezone = "Europe/Berlin" }`: `2:11: warning: suspicious schedule: 02:00 is skipped in spring (cron = "0 2 * * *")`,
 		"targets = [\"QM1\"]\n" + site:            "",
-		"targets = [\"QM2\"]\n" + site:            `3:12: warning: no such target: "QM2"; did you mean "QM1"?`,
+		"targets = [\"QM2*\"]\n" + site:           `3:12: warning: no such target: "QM2*"`,
 	} {
 		_, c := loadExtension(t, checks, "conservative", body)
 		if got := c.Warnings; (want == "") != (len(got) == 0) || len(got) > 1 || want != "" && !strings.Contains(got[0].String(), want) {

@@ -86,6 +86,9 @@ var language = []BlockType{{
 			Doc: "Only with `extends`: restricts the inherited tasks to these target patterns. The platform may be omitted, as in `\"QM1\"` (default all)."},
 		{Name: "exclude", Kind: schema.Strings,
 			Doc: "Patterns of targets on which no task or store task of this policy runs. The platform may be omitted, as in `\"TEST*\"`."},
+		{Name: "elsewhere", Kind: schema.Strings,
+			Doc: "Names of the targets of other hosts that share this policy file. " +
+				"Any other name in `targets`, `exclude` or a `target` block must match a target; see docs/guides/policies.md#unknown-names."},
 		{Name: "store", Kind: schema.String,
 			Doc: "Only with `extends`: the store in which the inherited tasks put receivers, extents, diagnostic files and configuration backups. " +
 				"Naming a store does not change `unsaved` in those tasks (default inherited)."},
@@ -103,8 +106,7 @@ var language = []BlockType{{
 		"For its target, the values of the block replace those of the policy and of its tasks. " +
 		"The block may also contain [task](#task) blocks, which change tasks of the policy, and come last. " +
 		"Such a task has the same plugin and name as in the policy, and only the arguments that differ. " +
-		"It cannot have a `schedule`, `targets` or `exclude`.\n\n" +
-		"If you rename a target, rename its blocks too. Give each instance of a queue manager the same block.",
+		"It cannot have a `schedule`, `targets` or `exclude`.",
 	Fields: []schema.Field{
 		{Name: "mode", Kind: schema.String, OneOf: modeNames,
 			Doc: "Mode of the tasks and store tasks on this target. " +

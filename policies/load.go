@@ -60,11 +60,10 @@ type PluginTraits struct {
 // warnings in diags. Its methods for each type of block are in read.go and
 // site.go.
 type reader struct {
-	source   *source // the file being read
-	checks   Checks
-	diags    *Diagnostics
-	config   *Configuration
-	patterns []value // target patterns that should match a target
+	source *source // the file being read
+	checks Checks
+	diags  *Diagnostics
+	config *Configuration
 
 	// These are the targets, stores and channels whose blocks have no errors, for LoadPartial.
 	validChannels []Channel
@@ -137,10 +136,10 @@ func readAll(checks Checks, paths []string) *reader {
 	if allFilesRead { // an unreadable file may define the names that seem to be missing
 		for _, p := range r.config.Policies {
 			*r.diags = append(*r.diags, r.config.checkStoreReferences(p)...)
-			*r.diags = append(*r.diags, r.config.checkTargetLabel(p)...)
+			*r.diags = append(*r.diags, r.config.checkTargetNames(p)...)
 		}
 		r.checkMembers()
-		r.warnUnknownTargets()
+		r.checkChannelTargets()
 	} else if r.omittedStore == nil {
 		r.omittedStore = errors.New("a configuration file that may define a store cannot be read")
 	}
@@ -207,7 +206,7 @@ func (r *reader) readFile(s *source) bool {
 			readers[raw.Type](b)
 			r.config.blocks = append(r.config.blocks, b)
 		}
-		if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].err() == nil {
+		if !s.hasSyntaxError && !hasBackslashError(diags, raw.Range()) && (*r.diags)[firstDiagnostic:].leaveBlockUsable() {
 			r.validTargets = append(r.validTargets, r.config.Targets[firstTarget:]...)
 			r.validStores = append(r.validStores, r.config.Stores[firstStore:]...)
 			r.validChannels = append(r.validChannels, r.config.Channels[firstChannel:]...)
@@ -278,19 +277,4 @@ func (c *Configuration) markExternalStores(tasks []Task) {
 func (c *Configuration) mayUseStore(t Task) bool {
 	return len(c.Targets) == 0 ||
 		slices.ContainsFunc(c.Targets, func(target Target) bool { return target.Platform != mq.ZOS && t.Selects(target.Target) })
-}
-
-// warnUnknownTargets warns of a pattern that matches no target, which
-// is probably a typo. It does nothing if no targets are defined.
-func (r *reader) warnUnknownTargets() {
-	fullNames := mapSlice(r.config.Targets, Target.String)
-	for _, v := range r.patterns {
-		names := fullNames
-		if !strings.Contains(v.text, "/") {
-			names = mapSlice(r.config.Targets, func(t Target) string { return t.Name })
-		}
-		if len(names) > 0 && !slices.ContainsFunc(r.config.Targets, func(t Target) bool { return t.Matches([]string{withPlatform(v.text)}) }) {
-			r.diags.warn(v.at, "no such target", "%q; %s", v.text, suggest(v.text, names))
-		}
-	}
 }

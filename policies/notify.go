@@ -82,7 +82,7 @@ func (r *reader) readChannel(b *block) {
 	c := Channel{On: []Event{OnCritical, OnWarning, OnResolved}, Targets: []string{"*/*"}, CAFile: b.path("ca_file")}
 	c.Name, c.At = r.label(b, 0)
 	b.decode(&c)
-	r.readPatterns(b, checkOverridePattern)
+	r.check(b, "targets", "invalid target pattern", checkOverridePattern)
 	if b.valid("targets") {
 		c.Targets = mapSlice(b.list("targets"), withPlatform)
 	}

@@ -28,7 +28,7 @@ type Policy struct {
 	StoreTasks  []StoreTask // scheduled verification and pruning of the stores
 	Bundled     bool        // built into mqhk
 	External    bool        // from a file that was named, and is not part of the configuration
-	// Warnings are about the target block of an external policy. The others are in [Configuration].
+	// Warnings are about the target names of an external policy. The others are in [Configuration].
 	Warnings Diagnostics
 	// Extends names the bundled policy from which the tasks were copied, if any. The
 	// other fields hold the effective settings.
@@ -40,6 +40,9 @@ type Policy struct {
 	targets   []string // the targets argument, which restricts all tasks
 	exclude   []string // the exclude argument, which each task includes in its own
 	extendsAt Position // position of the extends argument
+
+	names     []targetName // see [Configuration.UnknownNames]
+	elsewhere []mq.Target
 
 	scope       scope
 	written     *block  // the policy block, in which extends has been resolved
@@ -456,6 +459,7 @@ func (t Task) hasPatternFor(target mq.Target) bool {
 func (p Policy) WithTargets(patterns ...string) Policy {
 	p.Target = ""
 	p.scope = scope{}
+	p.names = nil
 	p.Tasks = slices.Clone(p.Tasks)
 	for i := range p.Tasks {
 		p.Tasks[i].Targets = patterns

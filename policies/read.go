@@ -14,6 +14,8 @@ func (r *reader) readPolicy(b *block) {
 	p := Policy{Extends: b.text("extends"), extendsAt: b.pos("extends"), targets: mapSlice(b.list("targets"), withPlatform)}
 	p.Name, p.At = r.label(b, 0)
 	p.exclude = r.readExclude(b)
+	p.elsewhere = r.readElsewhere(b)
+	p.names = readTargetNames(b)
 	r.check(b, "store", "invalid name", checkName)
 	if b.has("extends") {
 		b = r.extend(b)
@@ -112,7 +114,7 @@ func (r *reader) readTask(b *block, p Policy) Task {
 	}
 	r.check(b, "store", "invalid name", checkName)
 	if !b.args["targets"].inherited {
-		r.readPatterns(b, checkPattern)
+		r.check(b, "targets", "invalid target pattern", checkPattern)
 	}
 	r.checkPlugin(r.label(b, 0))
 	if fields, ok := r.checks.Plugins[t.Plugin]; ok {
@@ -122,30 +124,17 @@ func (r *reader) readTask(b *block, p Policy) Task {
 }
 
 func (r *reader) warnShortWindow(b *block, window time.Duration) {
-	if window > 0 && window < time.Hour {
+	if window >= minPlainMinutes && window < time.Hour {
 		r.diags.warn(b.pos("recovery_window"), "recovery window of less than an hour", `"m" means minutes; write a month as "31d"`)
 	}
 }
 
-// readPatterns checks the targets argument, and remembers it for warnUnknownTargets.
-func (r *reader) readPatterns(b *block, problem func(string) string) {
-	r.check(b, "targets", "invalid target pattern", problem)
-	for _, v := range b.args["targets"].value.list {
-		// A run warns of a task without targets, unless the task is inherited.
-		if b.Name == "policy" || !strings.Contains(v.text, "*") {
-			r.patterns = append(r.patterns, v)
-		}
-	}
-}
-
-// readExclude returns the exclude argument as platform/name patterns. It remembers all of them
-// for warnUnknownTargets, because a typo leaves a target in the policy.
+// readExclude returns the exclude argument as platform/name patterns.
 func (r *reader) readExclude(b *block) []string {
 	if len(b.list("exclude")) == 0 {
 		return nil
 	}
 	r.check(b, "exclude", "invalid target pattern", checkOverridePattern)
-	r.patterns = append(r.patterns, b.args["exclude"].value.list...)
 	return mapSlice(b.list("exclude"), withPlatform)
 }
 

@@ -237,6 +237,9 @@ func (r *reader) readStore(b *block) {
 		}
 		return unless(path != "", "a path must not be empty")
 	})
+	if !hasNoPath {
+		r.checkStorePath(b)
+	}
 	valid := s.Kind != "" && r.checkSettings(s.Settings, s.Kind, b.pos("kind"), r.checks.Stores)
 	if valid && (s.Path != "" || s.Kind == "s3") && r.checks.Store != nil { // checks that a schema cannot express
 		if err := r.checks.Store(s); err != nil {

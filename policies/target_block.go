@@ -140,41 +140,6 @@ func (r *reader) checkTargetBlock(b *block, general Policy) bool {
 	return len(*r.diags) == before
 }
 
-// checkTargetLabel reports a target block that does not have the effect that its author expects. A
-// label that seems to mean a configured target is an error, because that target could lack a longer
-// recovery window. Any other label is only a warning, because hosts share policy files.
-func (c *Configuration) checkTargetLabel(p Policy) (diags Diagnostics) {
-	if p.Target == "" || len(c.Targets) == 0 {
-		return nil
-	}
-	at := p.targetBlock.labelsAt[0]
-	target, isConfigured := c.Target(p.Target)
-	if isConfigured && target.Connection != nil {
-		return p.checkTasksOn(target.Target)
-	}
-	if isConfigured {
-		diags.add(at, "not a target", "the group has no connection, so its members are the targets; write a block for each of %s", strings.Join(target.Members, ", "))
-		return diags
-	}
-	isLabel := func(name string) bool { return strings.EqualFold(name, p.Target) }
-	if group, ok := findFirst(c.Targets, func(t Target) bool { return t.Connection != nil && slices.ContainsFunc(t.Members, isLabel) }); ok {
-		diags.add(at, "not a target", "%s is a member of a queue-sharing group, and tasks run on the group; write target %q", p.Target, group.Name)
-		return diags
-	}
-	var meant []string
-	for _, t := range c.Targets {
-		if isLabel(t.Name) || isLabel(t.ManagerName()) {
-			meant = append(meant, fmt.Sprintf("target %q", t.Name))
-		}
-	}
-	if len(meant) > 0 {
-		diags.add(at, "not a target", "%q differs from the label of the target; write a block for %s", p.Target, strings.Join(meant, " and one for "))
-	} else {
-		diags.warn(at, "no such target", "%q; %s", p.Target, suggest(p.Target, mapSlice(c.Targets, func(t Target) string { return t.Name })))
-	}
-	return diags
-}
-
 // checkTasksOn warns of a target block, or of a task in it, that has no effect on its target.
 func (p Policy) checkTasksOn(target mq.Target) (diags Diagnostics) {
 	if !slices.ContainsFunc(p.Tasks, func(t Task) bool { return t.Selects(target) }) {

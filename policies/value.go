@@ -3,6 +3,7 @@ package policies
 import (
 	"fmt"
 	"math/big"
+	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 	"github.com/zclconf/go-cty/cty"
@@ -124,6 +125,9 @@ func (e evaluator) readLiteral(at Position, v cty.Value) value {
 		return value{at: at, kind: stringValue, text: v.AsString()}
 	case v.Type() == cty.Number:
 		n, exact := v.AsBigFloat().Int64()
+		if strings.Contains(at.text(), ".") { // in many countries, 1.000 is a thousand
+			return e.reportInvalid(at, "not an integer", "write only digits, such as 1000, without a decimal point or a thousands separator")
+		}
 		if exact != big.Exact {
 			return e.reportInvalid(at, "not an integer", "a number must be a 64-bit integer")
 		}

@@ -51,6 +51,8 @@ type Verdict struct {
 type Evidence struct {
 	Now        time.Time
 	Configured bool
+	// WhyDropped is set instead of Configured if the configuration gives the target to another host.
+	WhyDropped string
 	Watch      record.Watch
 	Tasks      []TaskEvidence // of the tasks that match the target
 	// RecoveryFindings are the open findings that count for recoverability; see [Found].
@@ -343,6 +345,10 @@ func (e Evidence) watched() proof {
 	w := e.Watch
 	isFresh := !w.At.IsZero() && e.isFresh(w.At, w.At.Add(e.watchMaxAge()))
 	switch {
+	case e.WhyDropped != "":
+		return gapf(w.At, "%s", e.WhyDropped).
+			withRemedy(`If this host was renamed, correct "host" in the target's connection block. ` +
+				"If the target has moved, run mqhk for it on its new host. Unless the hosts share a ledger, also remove it from the configuration here.")
 	case !e.Configured:
 		return gapf(w.At, "the target is no longer in the configuration").
 			withRemedy("Restore the file that defined it. If it is gone for good, run `mqhk target retire {target}`.")

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -28,6 +29,8 @@ type job struct {
 	// The last ones may be only for a recovery window.
 	constraints []Constraint
 	windows     []WindowTask // of the other tasks in mode plan, if they bind; see [Config.Windows]
+
+	suspensions []finding.Finding // see [Config.Suspensions]
 
 	// statedWindow is the longest recovery window of the policies that bind it, without any promise.
 	statedWindow time.Duration
@@ -71,6 +74,7 @@ func (j job) guarded() guard.Task {
 		Target:      j.target,
 		Driver:      j.driver(),
 		Constraints: j.constraints,
+		Suspensions: j.suspensions,
 		Declared:    j.kinds,
 		IsBuiltin:   j.isBuiltin,
 	}
@@ -110,6 +114,13 @@ func (r *runner) newJob(target mq.Target, policy policies.Policy, task policies.
 	return j
 }
 
+func (r *runner) suspensionsOf(ctx context.Context, j job) []finding.Finding {
+	if r.Suspensions == nil {
+		return nil
+	}
+	return j.completeFindings(r.Suspensions(ctx, j.policy, j.target))
+}
+
 // isPostponed reports whether a job starts only when the others have ended on all targets. A run
 // that is not recorded changes nothing and holds no lease, so nothing waits for it.
 func (r *runner) isPostponed(j job) bool { return r.isRecorded && j.task.IsCustom() }
@@ -132,6 +143,7 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	var toConfigure []*job
 	for i, j := range jobs {
 		jobs[i].position = i
+		jobs[i].suspensions = r.suspensionsOf(ctx, j)
 		if !r.isPostponed(j) {
 			toConfigure = append(toConfigure, &jobs[i])
 		}

@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/core/disk"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -43,6 +44,9 @@ type Config struct {
 	// ConfiguredWindow returns the recovery window by which the configuration binds a target, without the
 	// files that --policy names. It returns false if none is stated. It may be nil.
 	ConfiguredWindow func(mq.Target) (time.Duration, bool)
+	// Suspensions returns the mistakes in the configuration because of which the tasks of a policy
+	// must delete nothing on a target. It may be nil.
+	Suspensions func(context.Context, policies.Policy, mq.Target) []finding.Finding
 	// SourceArgs are the flags with which a command finds the targets, if they are not configured.
 	SourceArgs []string
 	// Editor writes the instructions for the edits that the run advises.

@@ -28,6 +28,10 @@ func (r *runner) runTask(ctx context.Context, res *result, shared *targetState) 
 		return err
 	}
 	res.job.target = target
+	res.job, err = r.withInstances(ctx, res.job)
+	if err != nil {
+		return err
+	}
 	firstRun, err := r.firstRunFindings(ctx, res.job)
 	if err != nil {
 		return err

@@ -25,13 +25,19 @@ func (j job) withCutoff(cutoff recovery.Cutoff) job {
 	if !cutoff.IsPromised() || cutoff.Window <= j.keptWindow() {
 		return j
 	}
-	j.target.RecoveryWindow = max(j.target.RecoveryWindow, cutoff.Window)
-	j.constraints = slices.Clone(j.constraints)
-	if !j.hasLogDisk() {
-		j.constraints = append(j.constraints, j.constraints[0].ForPromise(cutoff.Window))
-		return j
+	if j.hasLogDisk() {
+		return j.withOwnWindow(cutoff.Window)
 	}
-	j.task.RecoveryWindow = cutoff.Window
+	j.target.RecoveryWindow = max(j.target.RecoveryWindow, cutoff.Window)
+	j.constraints = append(slices.Clip(j.constraints), j.constraints[0].ForPromise(cutoff.Window))
+	return j
+}
+
+// withOwnWindow returns the job as if its task had a longer recovery window.
+func (j job) withOwnWindow(window time.Duration) job {
+	j.target.RecoveryWindow = max(j.target.RecoveryWindow, window)
+	j.task.RecoveryWindow = window
+	j.constraints = slices.Clone(j.constraints)
 	j.constraints[0].Rule = j.task.RetentionRule()
 	j.request.Target.RecoveryWindow = j.target.RecoveryWindow
 	j.request.Retention = j.pluginRule()

@@ -181,7 +181,7 @@ func (s *Service) Prune(ctx context.Context, source Source, target, storeName st
 	defer sess.close()
 	decisions, err := prune.Run(ctx, prune.Options{
 		Env: sess.RunOptions(mode).Env, Target: sess.target, Store: storeName,
-		ReadsAnything: sess.readsAnythingIn, SameName: sess.sameName(sess.target),
+		ReadsAnything: sess.readsAnythingIn, SameName: sess.sameName(sess.target), Suspension: sess.pruneSuspension(ctx, sess.target),
 	})
 	switch {
 	case !apply, errors.As(err, new(*ledger.LeaseHeldError)):

@@ -107,9 +107,7 @@ func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*poli
 	if s.Override != nil {
 		config.Policies = []policies.Policy{s.Override.Policy}
 	}
-	for _, warning := range config.Warnings {
-		s.Log.Warn("configuration", "warning", warning.String())
-	}
+	s.logWarnings(config.Warnings)
 	for _, block := range config.Stores {
 		if hasOnlyRecoveryKey(block) {
 			s.Log.Warn(`the store's key is also in "encryption_recipients", so it counts as a recovery key, and a restore without the ledger accepts unauthenticated copies; `+
@@ -117,6 +115,19 @@ func (s *Service) loadConfigWith(checks policies.Checks, paths ...string) (*poli
 		}
 	}
 	return config, nil
+}
+
+func (s *Service) logWarnings(warnings policies.Diagnostics) {
+	for _, warning := range warnings {
+		s.Log.Warn("configuration", "warning", warning.String())
+	}
+}
+
+// warnUnreadFiles is for [policies.Configuration.UnreadFiles] in the configuration directory.
+func (s *Service) warnUnreadFiles(config *policies.Configuration, named []policies.Policy) {
+	if path, ok := s.FindConfig(); ok && isDir(path) {
+		s.logWarnings(config.UnreadFiles(path, named))
+	}
 }
 
 // LoadEmergencyConfig loads the configuration for operations that must work even if an
@@ -147,9 +158,18 @@ func (s *Service) ValidateConfig(ctx context.Context, paths ...string) (*policie
 	if err != nil {
 		return nil, err
 	}
+	if len(paths) == 0 {
+		scoped.warnUnreadFiles(config, nil)
+	}
+	for _, dir := range slices.DeleteFunc(slices.Clone(paths), func(path string) bool { return !isDir(path) }) {
+		s.logWarnings(config.UnreadFiles(dir, nil))
+	}
 	plugins, err := scoped.Registry()
 	if err != nil || config.Plugins.At.Line > 0 { // errors outside paths do not count
 		plugins = scoped.registryFor(config)
+	}
+	if err := scoped.checkNames(ctx, config); err != nil {
+		return nil, err
 	}
 	return config, s.checkTasks(ctx, plugins, config)
 }

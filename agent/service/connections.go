@@ -140,8 +140,9 @@ type connection struct {
 	estateDir     string // empty unless the target is simulated
 	remoteHost    string // empty for a target on this machine
 	isTranscript  bool
-	otherHost     error // not nil if the target is local to another host
-	hasAgentState bool  // the transcript answers queries about stores and history itself
+	hostSetting   string // of a local connection
+	otherHost     error  // not nil if the target is local to another host
+	hasAgentState bool   // the transcript answers queries about stores and history itself
 
 	remote []*policies.Connection     // the blocks, if the target is reached over a network
 	reopen func() (connection, error) // set if the transcript is not kept in memory
@@ -214,8 +215,9 @@ func (s *Service) newConnection(configured policies.Target, shared *transports) 
 		return s.transcriptConnection(target, settings)
 	case localKind:
 		if reason := checkTargetHost(target, settings.String("host")); reason != nil {
-			return connection{dialer: failingDialer{reason}, otherHost: reason}, nil //nolint:nilerr // the dialer reports it
+			return connection{dialer: failingDialer{reason}, hostSetting: settings.String("host"), otherHost: reason}, nil //nolint:nilerr // the dialer reports it
 		}
+		conn.hostSetting = settings.String("host")
 		host := s.Host
 		if host == nil {
 			host = localTransport(settings)

@@ -38,6 +38,7 @@ func (s *Session) FleetConfig() fleet.Config {
 		Stores:             s.storeChecker(),
 		DiskWarningPercent: s.diskWarningPercent,
 		StateDisk:          s.stateDisk,
+		UnknownNames:       s.unknownNameFindings,
 		Clocks:             s.simulatedClocks,
 	}
 	if s.Config.IsPartial { // a store that it lacks has not been removed
@@ -53,6 +54,7 @@ func (s *Session) FleetConfig() fleet.Config {
 	for _, t := range s.Config.Targets {
 		isConfigured[t.Name] = t.Connection != nil
 	}
+	config.WhyDropped = s.whyDropped
 	config.IsMissing = func(target mq.Target) bool {
 		if isConfigured[target.Name] {
 			return false

@@ -34,6 +34,8 @@ type Receipt struct {
 	UsableSince map[string]time.Time `json:"usable_since,omitempty"`
 	// Unprotected says why the log that the entry needs can be lost although it was recorded.
 	Unprotected string `json:"unprotected,omitempty"`
+	// Unreached says why no run on the target may ever see the entry.
+	Unreached string `json:"unreached,omitempty"`
 }
 
 // Hold is a hold that has not been lifted, in the time zone of the agent's clock.
@@ -126,6 +128,9 @@ func (s *Service) openFromLedger(ctx context.Context, source Source, name string
 func parseUntil(text string, now time.Time) (time.Time, error) {
 	if text == "" {
 		return time.Time{}, nil
+	}
+	if err := policies.CheckNotMonths(text); err != nil {
+		return time.Time{}, InvalidErrorf("--until %w", err)
 	}
 	if d, err := policies.ParseDuration(text); err == nil {
 		return now.Add(d), nil
@@ -440,13 +445,13 @@ func readEach[E any](ctx context.Context, names []string, read func(context.Cont
 
 // share writes the ledger's holds and notes to the file beside the target's log, where
 // other ledgers find them.
-func (s *Session) share(ctx context.Context, l *ledger.Ledger) error {
+func (s *Session) share(ctx context.Context, l *ledger.Ledger) (isShared bool, _ error) {
 	if len(s.targets.list) == 0 {
-		return errors.New("the target is not configured")
+		return false, errors.New("the target is not configured")
 	}
 	ctx, cancel := context.WithTimeout(ctx, queryTimeout)
 	defer cancel()
-	return s.sidecarEnv(connect.Apply, l).WriteSidecar(ctx, s.target, nil)
+	return s.sidecarEnv(connect.Apply, l).ShareEntries(ctx, s.target)
 }
 
 func (s *Session) sidecarEnv(mode connect.Mode, l *ledger.Ledger) operation.Env {
@@ -465,7 +470,7 @@ func (s *Service) shareEnd(ctx context.Context, source Source, l *ledger.Ledger,
 		if err != nil {
 			continue
 		}
-		shareErr = sess.share(ctx, l)
+		_, shareErr = sess.share(ctx, l)
 		if shareErr == nil {
 			break
 		}
@@ -505,15 +510,30 @@ func (s *Session) confirm(ctx context.Context, headErr error) Receipt {
 	} else if headErr != nil {
 		r.warnf("%v", headErr)
 	}
-	if err := s.share(ctx, s.state.Ledger); err != nil {
+	isShared, err := s.share(ctx, s.state.Ledger)
+	if err != nil {
 		r.warnf("%s", operation.NotShared(err))
 	}
-	if known, err := s.state.Ledger.HasObserved(ctx, s.target.Name); err != nil {
+	switch hasRun, err := s.state.Ledger.HasObserved(ctx, s.target.Name); {
+	case hasRun:
+	case err != nil:
 		r.warnf("%v", err)
-	} else if !known {
+	case isShared || s.selection.Transcript != "":
 		r.warnf("this ledger has no run on %s: %s", s.target.Name, s.wrongLedgerHint())
+	default:
+		r.Unreached = s.explainUnreached()
 	}
 	return r
+}
+
+func (s *Session) explainUnreached() string {
+	noFile := connect.SidecarName + " beside the log does not have it"
+	if s.target.Platform == mq.ZOS {
+		noFile = "z/OS has no " + connect.SidecarName + " to pass it on"
+	}
+	return fmt.Sprintf("the ledger in %s has no run on %s, and %s, so the runs that use another ledger ignore it; %s "+
+		"If so, `mqhk run --target %[2]s` makes the first run. If not, repeat this command with the agent's ledger",
+		s.LedgerLocation(), s.target.Name, noFile, s.wrongLedgerHint())
 }
 
 // checkLog warns, with advice, if the optional segment of a hold or note does not exist. With

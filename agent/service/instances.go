@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/policies"
 )
 
 // otherTargets implements [operation.OtherTargets].
@@ -39,6 +40,15 @@ func (o otherTargets) Namesakes(own mq.Target) []string {
 		}
 	}
 	return names
+}
+
+// Instance counts a target that is not configured here only if it has a target block. Otherwise the
+// settings of a host that was removed long ago could never be changed.
+func (o otherTargets) Instance(name string, own mq.Target) (mq.Target, bool) {
+	isConfigured := slices.ContainsFunc(o.targets.all, func(t mq.Target) bool { return t.Name == name })
+	hasBlock := slices.ContainsFunc(o.knownPolicies(), func(p policies.Policy) bool { return p.Target == name })
+	instance := mq.Target{Name: name, Manager: own.ManagerName(), Platform: own.Platform}
+	return o.withWindows([]mq.Target{instance})[0], isConfigured || hasBlock
 }
 
 func (o otherTargets) UnsharedPolicy(name string, own mq.Target) string {

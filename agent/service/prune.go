@@ -27,10 +27,10 @@ import (
 func (s *Session) Prune(ctx context.Context, options run.Options, storeName string, rec *record.Record, lease *operation.Lease) ([]record.Prune, error) {
 	request := prune.Options{
 		Env: options.Env, Target: s.target, Store: storeName, Record: rec, Lease: lease, CheckConfig: options.CheckConfig,
-		ReadsAnything: s.readsAnythingIn, SameName: s.sameName(s.target),
+		ReadsAnything: s.readsAnythingIn, SameName: s.sameName(s.target), Suspension: s.pruneSuspension(ctx, s.target),
 	}
 	var results []record.Prune
-	if !rec.DryRun && ctx.Err() == nil {
+	if !rec.DryRun && ctx.Err() == nil && request.Suspension == "" {
 		results = s.pruneSelectedRetired(ctx, request)
 	}
 	watch, err := s.state.Ledger.Watch(ctx, s.target.Name)

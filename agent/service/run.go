@@ -38,6 +38,7 @@ func (s *Service) Plan(ctx context.Context, request PlanRequest) (record.Record,
 	}
 	defer sess.close()
 	sess.WarnUnmatchedTargets()
+	sess.warnUnknownTargets(ctx)
 	options := sess.RunOptions(connect.Plan)
 	options.BytesToFree = request.BytesToFree
 	ctx, cancel := withRunTimeout(ctx, policies.DefaultTimeout)
@@ -107,8 +108,9 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	if err != nil {
 		return record.Record{}, err
 	}
-	sess.state.Ledger = l
+	sess.AttachLedger(l)
 	sess.WarnUnmatchedTargets()
+	sess.warnUnknownTargets(ctx)
 	options := sess.RunOptions(mode)
 	options.SavedPlan = savedPlan
 	options.LeaseDuration = request.Lease
@@ -218,17 +220,25 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 		if len(tasks) == 0 && len(selection.Policies) > 0 {
 			objection = fmt.Errorf("no task of policy %s matches %s", policy.Name, target)
 		}
+		if suspensions := sess.suspensions(ctx, policy, target); len(tasks) > 0 && len(suspensions) > 0 {
+			objection = errors.New(suspensions[0].Message)
+		}
 	}
-	if len(constraints) > 0 {
-		constraints = append(constraints, sess.retentionConstraints(target)...)
-		for _, w := range sess.bindingWindows(target) {
-			constraints = append(constraints, run.ConstraintOf(w.Policy, w.Task))
+	env := sess.RunOptions(connect.Plan).Env
+	instances, err := env.Instances(ctx, target)
+	if err != nil {
+		return run.Eligibility{Target: target.Name, Segment: segment}, failedError(err)
+	}
+	for _, t := range append(instances, target) {
+		target.RecoveryWindow = max(target.RecoveryWindow, t.RecoveryWindow)
+		if len(constraints) > 0 {
+			constraints = append(constraints, sess.bindingRules(t)...)
 		}
 	}
 	if sess.EstateDir(target) != "" { // an estate has its own clock
 		maxAge = 0
 	}
-	result, err := run.Eligible(ctx, sess.RunOptions(connect.Plan).Env, target, constraints, segment, maxAge)
+	result, err := run.Eligible(ctx, env, target, constraints, segment, maxAge)
 	if objection != nil {
 		result.Eligible = false
 		result.Reason = objection.Error()

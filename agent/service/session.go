@@ -67,6 +67,9 @@ type Session struct {
 	storeInfos  map[string]connect.Store
 	storeAccess []record.Store
 
+	// namesOutsideConfig are unknown, unless the ledger knows them; see [Session.unknownNames].
+	namesOutsideConfig []policies.UnknownName
+
 	// These add to the stores that a target reads; see [Session.readsStore].
 	namedStore     string
 	readsAllStores bool
@@ -128,9 +131,10 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 		sess.Policies, err = SelectPolicies(sess.Config, selection.Policies)
 	}
 	for _, policy := range sess.Policies {
-		for _, warning := range policy.Warnings {
-			s.Log.Warn("configuration", "warning", warning.String())
-		}
+		s.logWarnings(policy.Warnings)
+	}
+	if err == nil && flags&forAgent != 0 {
+		s.warnUnreadFiles(sess.Config, sess.Policies)
 	}
 	if selection.Transcript != "" {
 		sess.useTranscriptsForFiles(true)
@@ -144,6 +148,7 @@ func (s *Service) open(ctx context.Context, selection Selection, flags openFlags
 	if err != nil {
 		return nil, err
 	}
+	sess.findNamesOutsideConfig()
 	sess.targets.list = sess.withWindows(sess.targets.list)
 	sess.targets.onOtherHosts = sess.withWindows(sess.targets.onOtherHosts)
 	if flags&oneTarget != 0 {
@@ -181,7 +186,10 @@ func (s *Session) CheckStoreSecrets() error {
 }
 
 // AttachLedger sets the ledger that answers queries about holds, notes and history.
-func (s *Session) AttachLedger(l *ledger.Ledger) { s.state.Ledger = l }
+func (s *Session) AttachLedger(l *ledger.Ledger) {
+	s.state.Ledger = l
+	s.recordHostName()
+}
 
 // HasLedger reports whether a ledger is attached.
 func (s *Session) HasLedger() bool { return s.state.Ledger != nil }
@@ -313,6 +321,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Constraints:      s.retentionConstraints,
 			Windows:          s.bindingWindows,
 			ConfiguredWindow: s.configuredWindow,
+			Suspensions:      s.suspensions,
 			SourceArgs:       s.selection.Source.args(),
 			Editor:           s.editor(),
 			Prunes:           s.announcesPrune,

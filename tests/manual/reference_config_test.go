@@ -26,7 +26,7 @@ Values are literals. There are no variables, operators or templates.
 | --- | --- | --- |
 | string | In double quotes. Write '\\' for a backslash, '$${' for '${' and '%%{' for '%{'. | '"C:\\mq"' |
 | number, bool | Without quotes. Numbers are integers. | '500', 'true' |
-| duration | Integers with the units 'w d h m s ms', largest first. A day is 24 hours. | '"90m"', '"1d12h"' |
+| duration | Integers with the units 'w d h m s ms', largest first. A day is 24 hours. 'm' means minutes, so 'recovery_window' and 'grace_period' refuse '"1m"' to '"29m"'. | '"90m"', '"1d12h"' |
 | size | An integer with a unit: 'B', 'KiB MiB GiB TiB' (powers of 1024) or 'KB MB GB TB' (powers of 1000). | '"16MiB"' |
 | name of a policy, task or store | Up to 64 letters, digits, '.', '-' and '_', beginning with a letter or digit. | '"nightly"' |
 | target pattern | 'platform/name', where '*' matches any characters. It is the only wildcard; to leave targets out, use 'exclude'. | '"ibmi/*"', '"*/QM1"' |

@@ -138,6 +138,9 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	if len(instances) > 1 {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
 	}
+	if slices.ContainsFunc(instances[1:], e.isOnOtherHost) {
+		lines = append(lines, fmt.Sprintf("Also add %s to the policy's list elsewhere, because a host that does not know a name deletes no log.", humanize.List(names(instances))))
+	}
 	if e.hasNamesake(r.Target, instances) || e.Config.Ledger.IsShared() && len(instances) <= len(r.SameLog) {
 		lines = append(lines, fmt.Sprintf("If another target is a standby of %s, give it the same block.", r.Target.Name))
 	}
@@ -150,17 +153,21 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	return plan, nil
 }
 
+func (e Editor) isOnOtherHost(target mq.Target) bool {
+	_, isConfigured := e.Config.Target(target.Name)
+	return !isConfigured
+}
+
 func names(targets []mq.Target) []string {
 	return repeat.Distinct(targets, func(t mq.Target) string { return t.Name })
 }
 
 // instances returns the target of a request, and those with its log. One that has left the
-// configuration needs no block, unless another host may still have it. Even then, its label may be an
-// error here, if a configured queue manager has that name.
+// configuration needs no block, unless another host may still have it.
 func (e Editor) instances(r Request) []mq.Target {
 	instances := []mq.Target{r.Target}
 	for _, name := range r.SameLog {
-		if _, isConfigured := e.Config.Target(name); isConfigured || e.Config.Ledger.IsShared() && e.Config.CanLabelBlock(name) {
+		if _, isConfigured := e.Config.Target(name); isConfigured || e.Config.Ledger.IsShared() {
 			other := r.Target
 			other.Name = name
 			instances = append(instances, other)

@@ -53,6 +53,18 @@ func Ungroup(causes ...Finding) []Finding {
 	return findings
 }
 
+// addUnlessReported adds findings that are not about one target, unless a run has reported them for one.
+func (s *Status) addUnlessReported(findings []finding.Finding) {
+	for _, f := range findings {
+		isReported := func(t *Target) bool {
+			return slices.ContainsFunc(Ungroup(t.Findings...), func(other Finding) bool { return other.Subject() == f.Subject() })
+		}
+		if !slices.ContainsFunc(s.Targets, isReported) {
+			s.Add(f)
+		}
+	}
+}
+
 // AnyBlocksDeletion reports whether f or a related finding blocks deletion.
 func (f Finding) AnyBlocksDeletion() bool {
 	return slices.ContainsFunc(Ungroup(f), func(f Finding) bool { return f.BlocksDeletion })

@@ -54,12 +54,16 @@ type Config struct {
 
 	// IsMissing reports whether a target would be among Targets, but is not in the configuration.
 	IsMissing func(mq.Target) bool
+	// WhyDropped says why this host no longer runs a configured target that it has run, or returns "".
+	WhyDropped func(record.Watch) string
 	// DiskWarningPercent returns a task's threshold for the disks, or 0.
 	DiskWarningPercent func(policies.Task) int
 	// StateDisk measures the state directory.
 	StateDisk func() disk.Disk
 	// Stores returns the stores of the configuration.
 	Stores func(context.Context) []monitor.Store
+	// UnknownNames returns the findings about the names in Policies that match no target.
+	UnknownNames func(context.Context) []finding.Finding
 	// Clocks returns the present time of each simulated target, by which its evidence ages.
 	Clocks func() map[string]time.Time
 }
@@ -97,6 +101,7 @@ type Fleet struct {
 	agentRules   map[string][]agentRules // likewise
 	tasks        []expectedTask
 	stores       []monitor.Store
+	unknownNames []finding.Finding
 	stateDisk    disk.Disk            // at the last status
 	clocks       map[string]time.Time // see Config.Clocks
 	surveyed     time.Time            // when tasks, stores and clocks were read
@@ -158,6 +163,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		f.stateDisk = f.config.StateDisk().After(f.stateDisk)
 		s.addStateDisk(f.stateDisk, f.watches)
 	}
+	s.addUnlessReported(f.unknownNames)
 	s.Add(append(f.agentFindings(time.Now()), f.siteFindings(time.Now())...)...)
 	return s
 }
@@ -168,6 +174,9 @@ func (f *Fleet) survey(ctx context.Context) {
 	f.tasks = f.config.tasks()
 	if f.config.Stores != nil {
 		f.stores = f.config.Stores(ctx)
+	}
+	if f.config.UnknownNames != nil {
+		f.unknownNames = f.config.UnknownNames(ctx)
 	}
 	if f.config.Clocks != nil {
 		f.clocks = f.config.Clocks()

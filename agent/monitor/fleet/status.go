@@ -130,7 +130,11 @@ func (s *Status) Add(findings ...finding.Finding) {
 // evaluate returns the health of all targets, worst first.
 func (f *Fleet) evaluate(now time.Time) []*Target {
 	targets := []*Target{}
+	missing := f.missingTargets()
 	for i, target := range slices.Concat(f.config.Targets, f.config.OtherHostTargets) {
+		if _, isDropped := missing[target.Name]; isDropped {
+			continue
+		}
 		matching := matchingTasks(f.tasks, target)
 		if len(matching) == 0 && f.config.Selected { // another policy may manage it
 			continue
@@ -139,12 +143,13 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		t.OtherHost = i >= len(f.config.Targets)
 		targets = append(targets, t)
 	}
-	for _, watch := range f.missingTargets() {
+	for name, whyDropped := range missing {
+		watch := f.watches[name]
 		t := &Target{Name: watch.Target, Platform: watch.Platform, Simulated: watch.Estate != "", Tasks: []Task{}}
 		target := mq.Target{Name: t.Name, Platform: t.Platform}
 		matching := matchingTasks(f.tasks, target)
 		t.Findings = f.openFindings(target, matching, f.evidence(target, matching, now), now) // a lost file repairs nothing
-		t.assess(target, monitor.Evidence{Now: now, Watch: watch, RecoveryFindings: recoveryFindings(t.Findings)})
+		t.assess(target, monitor.Evidence{Now: now, WhyDropped: whyDropped, Watch: watch, RecoveryFindings: recoveryFindings(t.Findings)})
 		targets = append(targets, t)
 	}
 	for _, t := range targets {
@@ -184,17 +189,24 @@ func matchingTasks(tasks []expectedTask, target mq.Target) []expectedTask {
 	return matching
 }
 
-// missingTargets returns the watches of the targets that this host has managed, and that have
-// left its configuration.
-func (f *Fleet) missingTargets() []record.Watch {
+// missingTargets returns the targets that this host has managed, and no longer does. The value is from
+// [Config.WhyDropped], and is empty for a target that has left the configuration.
+func (f *Fleet) missingTargets() map[string]string {
 	if f.config.IsMissing == nil {
 		return nil
 	}
-	var missing []record.Watch
-	for _, watch := range f.watches {
+	missing := map[string]string{}
+	for name, watch := range f.watches {
+		if !watch.Managed || watch.Retired != nil {
+			continue
+		}
 		isOwn := watch.Host == f.host || !f.ledger.IsShared() // a container may get a new name at each start
-		if watch.Managed && watch.Retired == nil && isOwn && f.config.IsMissing(mq.Target{Name: watch.Target, Platform: watch.Platform}) {
-			missing = append(missing, watch)
+		if isOwn && f.config.IsMissing(mq.Target{Name: name, Platform: watch.Platform}) {
+			missing[name] = ""
+		} else if f.config.IsLocalElsewhere[name] && f.config.WhyDropped != nil {
+			if why := f.config.WhyDropped(watch); why != "" {
+				missing[name] = why
+			}
 		}
 	}
 	return missing

@@ -23,6 +23,9 @@ type OtherTargets interface {
 	Connect(ctx context.Context, name string) (mq.Target, connect.Gate, error)
 	// Namesakes returns the other targets whose queue manager has the name and platform of own.
 	Namesakes(own mq.Target) []string
+	// Instance returns the named target, which has the log of own. It returns false if the configuration
+	// has no settings for it.
+	Instance(name string, own mq.Target) (mq.Target, bool)
 	// UnsharedPolicy returns a policy that protects the log of the named target by a rule that
 	// does not bind own, or "".
 	UnsharedPolicy(name string, own mq.Target) string
@@ -130,7 +133,8 @@ func (e Env) objectToSharing(ctx context.Context, target mq.Target, snap snapsho
 	case snap.Inventories[0].Remover == recovery.ByManager: // no policy, hold or note decides what is removed
 		return objection{}, nil
 	}
-	if policy := e.OtherTargets.UnsharedPolicy(name, target); policy != "" {
+	isObeyed := slices.Contains(e.SameLogs.Found(target.Name), name) // see [Env.Instances]
+	if policy := e.OtherTargets.UnsharedPolicy(name, target); policy != "" && !isObeyed {
 		return objection{
 			problem: fmt.Sprintf("its standby %s, whose policy %s keeps the log by other rules", name, policy),
 			step: fmt.Sprintf("Compare `mqhk policy show --target %s` with `mqhk policy show --target %s`. "+

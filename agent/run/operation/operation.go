@@ -398,10 +398,24 @@ func (e Env) FetchAndAdoptSidecar(ctx context.Context, target mq.Target) {
 // applies update, unless that is nil. It needs a gate in apply mode, and does nothing on
 // z/OS or for a transcript.
 func (e Env) WriteSidecar(ctx context.Context, target mq.Target, update func(*ledger.Sidecar)) error {
-	sidecar, old, err := e.fetchSidecar(ctx, target)
+	if err := e.writeSidecar(ctx, target, update); !errors.Is(err, errNoSidecar) {
+		return err
+	}
+	return nil
+}
+
+// ShareEntries is [Env.WriteSidecar] for a new hold or note. It also reports whether the file has the entry.
+func (e Env) ShareEntries(ctx context.Context, target mq.Target) (isShared bool, _ error) {
+	err := e.writeSidecar(ctx, target, nil)
 	if errors.Is(err, errNoSidecar) {
-		return nil
-	} else if err != nil {
+		return false, nil
+	}
+	return err == nil, err
+}
+
+func (e Env) writeSidecar(ctx context.Context, target mq.Target, update func(*ledger.Sidecar)) error {
+	sidecar, old, err := e.fetchSidecar(ctx, target)
+	if err != nil {
 		return err
 	}
 	// On IBM i, restoring the data brings back an older file. The hold that precedes such

@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 )
@@ -74,6 +75,30 @@ func (e Env) SameLog(ctx context.Context, name string) ([]string, error) {
 		return names, nil
 	}
 	return e.Ledger.SameLog(ctx, name)
+}
+
+// Instances returns the other targets with the log of target. Whatever their settings keep must be kept.
+func (e Env) Instances(ctx context.Context, target mq.Target) ([]mq.Target, error) {
+	if e.OtherTargets == nil || e.Ledger == nil {
+		return nil, nil
+	}
+	names, isKnown := e.SameLogs.lookUp(target.Name)
+	if !isKnown && len(e.relatedWatches(ctx, target, e.LastWatch(ctx, target.Name))) > 0 {
+		err := e.Observe(ctx, target, func(cache *querycache.Cache) error {
+			names = e.SameLogs.Find(ctx, cache.Source(), target)
+			return nil
+		})
+		if err != nil {
+			return nil, err
+		}
+	}
+	var instances []mq.Target
+	for _, name := range names {
+		if instance, ok := e.OtherTargets.Instance(name, target); ok {
+			instances = append(instances, instance)
+		}
+	}
+	return instances, nil
 }
 
 // Holds returns the ledger's holds on the log of the named target, including expired ones.

@@ -46,6 +46,8 @@ type Options struct {
 	Lease  *operation.Lease // under which an agent has claimed that scheduled prune
 	// Policy, if set, is the policy whose schedule has caused a [RunRetired].
 	Policy string
+	// Suspension, if set, names a mistake in the configuration because of which all copies are kept.
+	Suspension string
 	// CheckConfig, if set, is called before the first mark or deletion. An error prevents all.
 	CheckConfig func() error
 
@@ -95,7 +97,7 @@ func (d Decision) Name() string { return cmp.Or(d.Document, d.Copy.Segment.Strin
 // Run marks the copies that precede every required range of the log, and deletes those of
 // them that an earlier prune marked at least a grace period ago. A range is required by:
 //   - restart and media recovery;
-//   - the recovery window of any task on the target, one that applies have promised, or the lack of any;
+//   - the recovery window of any task on a target with that log, one that applies have promised, or the lack of any;
 //   - a data backup that an operator has noted;
 //   - a backup queue manager that has not yet replayed it;
 //   - a hold.
@@ -168,6 +170,13 @@ func unlessStopped(ctx context.Context, err error) error {
 // observe returns a snapshot that is reliable enough to prune. In an apply, it first removes
 // the marks from the copies that are needed, which is safe on any evidence.
 func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked []store.Entry, err error) {
+	instances, err := p.Instances(ctx, p.Target)
+	if err != nil {
+		return snap, nil, err
+	}
+	for _, instance := range instances {
+		p.Target.RecoveryWindow = max(p.Target.RecoveryWindow, instance.RecoveryWindow)
+	}
 	snap, err = p.Snapshot(ctx, p.Target, platform.Retention{})
 	if err != nil {
 		return snap, nil, err
@@ -215,6 +224,11 @@ func (p *Options) decide(ctx context.Context, now time.Time) ([]Decision, error)
 	}
 	all = slices.DeleteFunc(all, func(d Decision) bool { return isRetired[d.Copy] })
 	all = append(all, retired...)
+	for i, d := range all {
+		if p.Suspension != "" && (d.Step == Mark || d.Step == Delete) {
+			all[i] = Decision{Copy: d.Copy, Document: d.Document, Step: Keep, Reason: p.Suspension}
+		}
+	}
 	p.addActions(all)
 	return all, nil
 }

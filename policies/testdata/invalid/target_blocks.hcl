@@ -16,9 +16,6 @@ sharing_group "QSG1" {
 
 policy "labels" {
   extends = "conservative"
-  target "QM1" {}                 # ERROR: write a block for target "QM1-0"
-  target "busy" {}                # ERROR: write a block for target "BUSY"
-  target "QM01" {}                # ERROR: write target "QSG1"
   target "BU*" {}                 # ERROR: invalid label
   target "multiplatforms/BUSY" {} # ERROR: invalid label
   target "BUSY" {}

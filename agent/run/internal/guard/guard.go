@@ -36,6 +36,8 @@ type Constraint struct {
 	IsWindowOnly bool
 	// IsPromise is set if that window is the promise of earlier applies. Policy is then that of the task.
 	IsPromise bool
+	// Instance is set if Rule is from another target that has the same log, and names that target.
+	Instance string
 }
 
 // ForPromise returns the constraint that makes the task of c keep the log of a promised window.
@@ -52,6 +54,9 @@ func (c Constraint) ForPromise(window time.Duration) Constraint {
 func (c Constraint) keeper() string {
 	if c.IsPromise {
 		return "the earlier recovery window"
+	}
+	if c.Instance != "" {
+		return "policy " + c.Policy + " for " + c.Instance + ", which has the same log"
 	}
 	return "policy " + c.Policy
 }
@@ -70,6 +75,8 @@ type Task struct {
 	// Constraints are those of all tasks in mode apply on the target, and of a recovery window in mode
 	// plan that binds. The first is the task's own.
 	Constraints []Constraint
+	// Suspensions are mistakes in the configuration. While there is one, the task deletes nothing.
+	Suspensions []finding.Finding
 	// Declared lists the kinds of action that the plugin has declared.
 	Declared []sdk.Kind
 	// IsBuiltin is set if the plugin is part of mqhk.
@@ -181,12 +188,20 @@ func Check(task Task, proposal Proposal, removed Tally) Result {
 		return Result{Refusals: refusals, Plan: proposal.Plan}
 	}
 	present := countPresent(proposal.Snapshot)
-	deferrals := findDeferrals(task, proposal, removed.startingFrom(present))
-	plan := withoutDeferred(task, proposal.Plan, deferrals)
+	var plan sdk.Plan
+	var deferred []finding.Finding
+	if task.IsSuspended() {
+		plan = suspend(task, proposal)
+		deferred = task.Suspensions
+	} else {
+		deferrals := findDeferrals(task, proposal, removed.startingFrom(present))
+		plan = withoutDeferred(task, proposal.Plan, deferrals)
+		deferred = deferralFindings(task, deferrals)
+	}
 	permitted, withheld, missing := splitByOptIn(task, plan.Actions)
 	return Result{
 		Plan:     plan,
-		Deferred: deferralFindings(task, deferrals),
+		Deferred: deferred,
 		Withheld: withheld,
 		Missing:  missing,
 		Approved: Approved{

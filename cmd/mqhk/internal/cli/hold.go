@@ -36,7 +36,9 @@ The time in --until is compared with the clock of this machine. For a simulated
 target, it is compared with the clock of the estate.
 
 The hold is recorded in the ledger and, except on z/OS, in mqhk.json beside the log,
-where runs with another state directory find it.`,
+where runs with another state directory find it. If the hold reaches neither that
+file nor a ledger that has a run on the target, the exit status is 1, unless you
+give --transcript. The same is true for a note.`,
 		Example: `  mqhk hold ORDERS --reason 'case 4711'
   mqhk hold ORDERS --segment QMORDERS/AMQA000007 --until 7d --reason 'migration'
   mqhk hold QM1 --segment S0000123.LOG --reason 'case 4712'
@@ -48,7 +50,13 @@ where runs with another state directory find it.`,
 			if err != nil {
 				return err
 			}
-			return a.printReceipt(added, "held: "+formatHold(added.Hold, added.Hold.Since.Location()))
+			if err := a.printReceipt(added, "held: "+formatHold(added.Hold, added.Hold.Since.Location())); err != nil {
+				return err
+			}
+			if added.Unreached != "" {
+				return cliutil.Failed(fmt.Errorf("hold %d is recorded, but may protect nothing: %s", added.Hold.ID, added.Unreached))
+			}
+			return nil
 		},
 	}
 	addSourceFlags(cmd, &source, "look up the target in the transcript `FILE`")

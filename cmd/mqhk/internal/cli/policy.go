@@ -29,9 +29,9 @@ func (a *app) policyCommand() *cobra.Command {
 			case printSource:
 				return a.policySource(args)
 			case cmd.Flags().Changed("target"):
-				return a.policyShowFor(args, target)
+				return a.policyShowFor(cmd.Context(), args, target)
 			}
-			return a.policyShow(args, all)
+			return a.policyShow(cmd.Context(), args, all)
 		},
 	}
 	show.Flags().BoolVar(&printSource, "source", false, "print the HCL source of a bundled policy, as a template for your own")
@@ -45,6 +45,9 @@ func (a *app) policyCommand() *cobra.Command {
 			Long: `Validate the given files and directories, or the whole configuration if there are
 none. All errors are shown with file, line and column, and the exit status is 4.
 No target is queried.
+
+A name in a policy that matches no target is an error. A file that looks like a
+configuration but is not read, such as QM2.hcl.txt, causes a warning.
 
 For each store, the command also says whether log is copied to it and whether it
 is pruned, with the lines to add if not. It warns of a policy in mode apply that
@@ -73,7 +76,7 @@ func (a *app) policyNames() []string {
 	return policies.Names(configuration.Policies)
 }
 
-func (a *app) policyShow(names []string, all bool) error {
+func (a *app) policyShow(ctx context.Context, names []string, all bool) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
@@ -82,6 +85,7 @@ func (a *app) policyShow(names []string, all bool) error {
 	if err != nil {
 		return err
 	}
+	a.Service().WarnUnknownNames(ctx, configuration, selected)
 	var targets []mq.Target
 	if !all {
 		targets = configuredTargets(configuration)
@@ -97,7 +101,7 @@ func (a *app) policyShow(names []string, all bool) error {
 	return a.Print(text)
 }
 
-func (a *app) policyShowFor(names []string, targetName string) error {
+func (a *app) policyShowFor(ctx context.Context, names []string, targetName string) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
 		return err
@@ -106,6 +110,7 @@ func (a *app) policyShowFor(names []string, targetName string) error {
 	if err != nil {
 		return err
 	}
+	a.Service().WarnUnknownNames(ctx, configuration, selected)
 	target, err := service.FindTarget(configuration, targetName)
 	if err != nil {
 		return err
