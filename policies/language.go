@@ -273,7 +273,7 @@ var language = []BlockType{{
 	Doc: "A notify block is a channel to which `mqhk agent` sends notifications; see [Notifications](../guides/notifications.md).",
 	Fields: []schema.Field{
 		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{Webhook, Email, Command}, Doc: "Kind of channel."},
-		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `warning`, `resolved`, `summary` and `configuration` (default `critical` and `resolved`)."},
+		{Name: "on", Kind: schema.Strings, OneOf: eventNames, Doc: "Events to send: `critical`, `warning`, `resolved`, `summary` and `configuration` (default `critical`, `warning` and `resolved`)."},
 		{Name: "targets", Kind: schema.Strings, Doc: "Target patterns, in which the platform may be omitted (default all). Problems of the agent itself are always sent."},
 		{Name: "remind", Kind: schema.Duration, Min: int64(time.Minute), Max: int64(365 * day),
 			Doc: "A problem is sent again if it still exists after this time (default never)."},

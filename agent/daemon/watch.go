@@ -160,8 +160,8 @@ func (s *Scheduler) watchOnce(ctx context.Context, target mq.Target, due time.Ti
 	problem := watch.Error
 	if err != nil {
 		problem = err.Error()
-	} else if len(watch.Findings) > 0 {
-		problem = watch.Findings[0].Message
+	} else if alarms := watch.Alarms(); len(alarms) > 0 {
+		problem = alarms[0].Message
 	}
 	if state.isNewProblem(problem) {
 		s.Log.Warn("the watch found a problem", "target", target.Name, "err", problem)

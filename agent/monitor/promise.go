@@ -47,6 +47,9 @@ type Verdict struct {
 	Limitation string          `json:"limitation,omitempty"` // what State does not cover
 }
 
+// ReplicationNotChecked is the limitation of a standby whose replication mqhk cannot see. It is no alarm.
+const ReplicationNotChecked = "replication not checked"
+
 // Evidence is what is known about a target. All its times are by the clock of [record.Watch].
 type Evidence struct {
 	Now        time.Time
@@ -179,6 +182,9 @@ func Assess(e Evidence, known []finding.Finding) Assessment {
 		if _, hasWindow := e.WindowTask(); hasWindow && promise.name == finding.PromiseBackedUp {
 			verdict.Limitation = "for structures and configuration only; mqhk does not know when data or page set backups are taken"
 		}
+		if promise.name == finding.PromiseRunning && e.Watch.IsReplicationUnchecked() {
+			verdict.Limitation = ReplicationNotChecked
+		}
 		a.Verdicts = append(a.Verdicts, verdict)
 	}
 	if !e.Configured || !slices.ContainsFunc(known, explainsGaps) {
@@ -236,7 +242,7 @@ const unreachableRemedy = "Check that the system is up. `mqhk target check {targ
 // old, because nothing shows that they have ended.
 func (e Evidence) watchFindings() []finding.Finding {
 	w := e.Watch
-	findings := slices.Clone(w.Findings)
+	findings := w.Alarms()
 	for _, d := range w.Disks.Merge() {
 		if f, ok := e.diskFinding(d); ok {
 			findings = append(findings, f)

@@ -124,6 +124,16 @@ func (w Watch) HasChecked(subject finding.Subject) bool {
 	return slices.Contains(w.Subjects(), subject) || slices.ContainsFunc(w.PastChecks, func(past PastCheck) bool { return past.Subject == subject })
 }
 
+// Alarms returns the findings without those that the next attempt has yet to confirm.
+func (w Watch) Alarms() []finding.Finding {
+	return slices.DeleteFunc(slices.Clone(w.Findings), func(f finding.Finding) bool { return f.Severity == finding.Info })
+}
+
+// IsReplicationUnchecked reports whether the target is a standby that has not shown whether it receives the log.
+func (w Watch) IsReplicationUnchecked() bool {
+	return w.Standby && !slices.Contains(w.Checked, finding.Replication)
+}
+
 // IsRunning reports whether the last attempt found the queue manager running, on any host.
 func (w Watch) IsRunning() bool { return w.Failures == 0 && !w.At.IsZero() && IsRunning(w.Findings) }
 

@@ -72,6 +72,7 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 		}
 		byTarget[res.job.target.Name] = results[first : i+1]
 		request := &requests[len(requests)-1]
+		request.EndsRun = true
 		request.AfterApply = hasFreed
 		request.ReadCopies = request.ReadCopies || res.copiesRead
 		// The first plan of a task may only repeat what the ledger has.

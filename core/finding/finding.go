@@ -96,6 +96,9 @@ func Select(findings []Finding, subjects []Subject) []Finding {
 // That is the first query, so most other data is then missing too.
 const GroupMembers = "members and their states"
 
+// Replication is the subject of the finding that a Native HA replica is itself out of sync.
+var Replication = Subject{Code: QuorumReduced, Object: "this replica"}
+
 // Watch is the object of a [TaskFailed] finding that the watch of a target keeps failing.
 const Watch = "watch"
 

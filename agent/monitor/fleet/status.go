@@ -70,6 +70,8 @@ type Target struct {
 	Recoverability monitor.Recoverability `json:"recoverable"`
 	Window         *monitor.Window        `json:"window,omitempty"` // nil without a recovery window
 	IsCircular     bool                   `json:"-"`                // see [monitor.Evidence.IsCircular]
+	// ReplicationNotChecked is set for a standby whose replication mqhk cannot see. That is no alarm.
+	ReplicationNotChecked bool `json:"replication_not_checked,omitempty"`
 	// LogBytesFreed24h is the size of the segments that the applies of the last 24 hours have deleted.
 	LogBytesFreed24h int64 `json:"log_bytes_freed_24h"`
 	// Observed is the time of the last watch, and Now the present time by the same clock.
@@ -256,6 +258,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
 	t.IsCircular = evidence.IsCircular()
 	t.isStandby = evidence.Watch.Standby
+	t.ReplicationNotChecked = evidence.Watch.IsReplicationUnchecked()
 	t.Mode = modeOf(tasks)
 	t.LogBytesFreed24h = f.freed[t.Name].total(now, evidence.Now)
 	return t

@@ -39,6 +39,7 @@ type WatchRequest struct {
 
 	// These describe the run that makes the watch, if any.
 	InRun       bool
+	EndsRun     bool
 	AfterApply  bool              // see [record.Growth.Add]
 	ReadCopies  bool              // see record.Watch.CopiesRead
 	Images      *sdk.ImageHistory // if set, it replaces record.Watch.Images
@@ -106,6 +107,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	} else {
 		c.Disks = slices.Concat(c.Disks, request.LocalDisks)
 		watch = withCondition(watch, c, now, request.AfterApply)
+		watch.Findings = confirmOutOfSync(watch.Findings, previous, c, request)
 	}
 	watch = watch.WithChanges(previous, now)
 	if watch.Retired != nil && watch.IsRunning() {

@@ -39,7 +39,6 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		Standby:  isStandby,
 		Deleted:  r.isDeleted(),
 		Checked:  []finding.Subject{{Code: finding.QueueManagerNotRunning}},
-		HasEnded: func(s finding.Subject) bool { return isStandby && s.Code != finding.QuorumReduced }, // the active instance has the log
 	}
 	c.Start = r.startTime()
 	c.IsRecoverySite = isStandby && r.isRecoverySite()
@@ -54,6 +53,16 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 		c.Checked = append(c.Checked, fullLog)
 	}
 	c.Findings = finding.Select(r.Inventory.Findings, c.Checked)
+	if isStandby {
+		r.checkReplication(&c)
+	}
+	hasCaughtUp := r.hasCaughtUp(c)
+	c.HasEnded = func(s finding.Subject) bool {
+		if s == finding.Replication {
+			return hasCaughtUp
+		}
+		return isStandby && s.Code != finding.QuorumReduced // the active instance has the log
+	}
 	c.Disks = r.readDisks()
 	if !isStandby && !c.Disks.Of(disk.Log).Has(disk.Log) { // no other instance has taken them over
 		unseen := disk.Disk{Error: disk.NotShown}
@@ -65,7 +74,8 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 // isRecoverySite reports whether a standby is an RDQM secondary for disaster recovery, or belongs
 // to a Native HA recovery group.
 func (r *logReader) isRecoverySite() bool {
-	return r.isSecondary || r.listsRole("leader") || hasAnyPrefix(r.dspmqState, []string{"recovery group"})
+	groupRole := observe.Attribute(r.replica, "GRPROLE")
+	return r.isSecondary || hasAnyPrefix(groupRole, []string{"recovery"}) || r.listsRole("leader") || hasAnyPrefix(r.dspmqState, []string{"recovery group"})
 }
 
 // listsRole reports whether dspmq has listed a Native HA instance with the role.

@@ -225,6 +225,7 @@ type logReader struct {
 	dspmqState  string        // the STATUS that the command dspmq showed when it was first run
 	isSecondary bool          // see isDRSecondary
 	instances   []mqsc.Object // the latest output of dspmq
+	replica     mqsc.Object   // the line of "dspmq -o nativeha" about this instance
 
 	errorLog *errlog.Marks // the latest reading of the error log, even if incomplete; nil if not read
 

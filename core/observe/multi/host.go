@@ -249,14 +249,15 @@ func (r *logReader) isMissing(path string) bool {
 	return errors.As(err, new(*mq.NoResponseError))
 }
 
+// passiveRoles are the lower-case values of MODE and ROLE that dspmq prints for an instance that is not active.
+var passiveRoles = []string{"standby", "replica", "unknown"}
+
 // reportStandby replaces the findings about a queue manager that runs on another host. That
 // is a problem only if dspmq shows that no instance is active.
 func (r *logReader) reportStandby() {
 	r.Inventory.Findings = nil
-	if hasAnyPrefix(r.dspmqState, []string{"replica"}) {
-		body, _ := r.Try(mq.CTL, "dspmq -m "+r.Target.Name+" -o nativeha -x")
-		response, _ := mqsc.ParseResponse(body)
-		r.instances = append(r.instances, response.Objects...)
+	if r.isReplica() {
+		r.readReplica()
 	}
 	var roles []string
 	listsInstances := false
@@ -272,8 +273,9 @@ func (r *logReader) reportStandby() {
 			}
 		}
 	}
-	// A recovery group has a leader instead of an active instance.
-	if listsInstances && !slices.Contains(roles, "active") && !slices.Contains(roles, "leader") {
+	// A recovery group has a leader instead of an active instance, and a later MQ may have further roles.
+	mayBeActive := func(role string) bool { return !slices.Contains(passiveRoles, role) }
+	if listsInstances && !slices.ContainsFunc(roles, mayBeActive) {
 		r.Report(finding.New(finding.QueueManagerNotRunning, "no instance is active: dspmq lists only %s", strings.Join(slices.Compact(roles), ", ")).WithRemedy(instancesRemedy))
 		return
 	}

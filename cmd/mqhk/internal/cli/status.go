@@ -263,6 +263,9 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	if status.State == monitor.Unknown {
 		out.Printf("%s\n", plaintext.Escape(noRunText(status)))
 	}
+	if line, ok := uncheckedReplication(status); ok {
+		out.Wrapped(continuation, line)
+	}
 	writeActiveHolds(out, status)
 	writeOpenActions(out, "in progress", status.InProgress, verbose)
 	writeOpenActions(out, "unresolved", status.Unresolved, verbose)
@@ -273,6 +276,17 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 		out.Wrapped(continuation, fmt.Sprintf("agent %d on %s (mqhk %s): %s, last heartbeat %s", a.PID, a.Host, a.Version, a.State, formatAge(a.LastSeen)))
 	}
 	writeStatusFindings(out, statusFindings(status, verbose), verbose)
+}
+
+// uncheckedReplication returns a line with the standbys whose replication mqhk cannot see.
+func uncheckedReplication(status service.Status) (string, bool) {
+	var names []string
+	for _, target := range status.Targets {
+		if target.ReplicationNotChecked {
+			names = append(names, target.Name)
+		}
+	}
+	return strings.Join(names, ", ") + ": " + monitor.ReplicationNotChecked, len(names) > 0
 }
 
 func writeActiveHolds(out *cliutil.Text, status service.Status) {

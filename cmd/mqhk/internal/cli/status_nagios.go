@@ -50,6 +50,9 @@ func (a *app) printNagiosStatus(status service.Status) error {
 		}
 		lines = append(lines, strings.ToUpper(f.Severity.String())+" "+findingLine(f))
 	}
+	if line, ok := uncheckedReplication(status); ok {
+		lines = append(lines, line)
+	}
 	return a.printNagios(lines...)
 }
 
