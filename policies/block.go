@@ -80,6 +80,10 @@ func (r *reader) readArgument(b *block, field schema.Field, attribute *hclsyntax
 		allowSecrets: field.Name == "" || field.Secret || isWebhookURL,
 		skipSecrets:  b.Name == "notify" && !r.checks.ChannelSecrets,
 	}.readValue(attribute.Expr)
+	if err := checkSecret(v.secret, b.Name, attribute.Name); err != nil {
+		r.diags.add(v.at, "cannot read secret", "%v", err)
+		v = value{kind: invalidValue, at: v.at}
+	}
 	if r.config != nil && v.kind == stringValue && namesFile(attribute.Name) && b.Name != "config" { // a plugin's files may be on the target
 		r.addInput(v)
 		if attribute.Name == "key_file" {

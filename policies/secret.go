@@ -8,10 +8,13 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/mqhk/mqhk/internal/acl"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/textfile"
 )
 
@@ -116,4 +119,33 @@ func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err er
 	// Windows has no permission bits; Go reports them as set.
 	worldReadable = runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0
 	return newSecret("file", path, value), worldReadable, nil
+}
+
+// checkSecret rejects a value that cannot work as the given argument of a block, such as a key
+// with a blank line after it. The server's answer would not show that cause. A plugin's secret may
+// have any form, and a list of encryption keys has several lines.
+func checkSecret(s Secret, block, argument string) error {
+	if block == "config" || argument == "encryption_identity" {
+		return nil
+	}
+	value := s.Reveal()
+	lines := strings.Split(value, "\n")
+	isBlank := func(line string) bool { return strings.TrimSpace(line) == "" }
+	isS3Key := argument == "access_key" || argument == "secret_key"
+	switch {
+	case strings.Contains(value, "\x00"):
+		return fmt.Errorf("%s is not UTF-8; save it as UTF-8", s.from)
+	case len(lines) == 2 && lines[1] == "" && strings.HasPrefix(s.from, "env"):
+		return fmt.Errorf("%s ends with a line break; remove it", s.from)
+	case len(lines) > 1 && slices.ContainsFunc(lines, isBlank):
+		return fmt.Errorf("%s has a blank line; remove it, because %s must be one line", s.from, argument)
+	case len(lines) > 1:
+		return fmt.Errorf("%s has %d lines; keep only the value of %s", s.from, len(lines), argument)
+	case strings.ContainsFunc(value, func(r rune) bool { return r != '\t' && unicode.IsControl(r) }):
+		return fmt.Errorf("%s has a control character; type the value of %s again", s.from, argument)
+	case isS3Key && strings.ContainsFunc(value, func(r rune) bool { return !plaintext.IsVisible(r) }),
+		isS3Key && value != strings.TrimSpace(value):
+		return fmt.Errorf("%s has a space or an invisible character; keep only the value of %s", s.from, argument)
+	}
+	return nil
 }
