@@ -201,3 +201,12 @@ func TestValidate(t *testing.T) {
 		}
 	}
 }
+
+func TestUnreadableRevocationIsAnError(t *testing.T) {
+	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl\n"
+	file := filepath.Join(t.TempDir(), "known_hosts")
+	writeFile(t, file, "mq1 "+key+"\ufeff@revoked * "+key) // two files that were joined
+	if _, err := readKnownHost(file, "mq1:22"); err == nil || !strings.Contains(err.Error(), file+":2") {
+		t.Errorf("got %v, want an error about line 2", err)
+	}
+}

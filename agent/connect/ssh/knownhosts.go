@@ -43,9 +43,12 @@ func readKnownHost(file, address string) (*knownHost, error) {
 			continue
 		}
 		err := h.addLine(i+1, fields)
-		if err == nil {
+		switch {
+		case err == nil:
 			hasValidLine = true
-		} else if h.invalidLine == nil {
+		case strings.Contains(fields[0], "@revoked"): // to skip it would trust its key
+			return nil, fmt.Errorf("%s:%d %w", file, i+1, err)
+		case h.invalidLine == nil:
 			h.invalidLine = fmt.Errorf("%s:%d %w", file, i+1, err)
 		}
 	}
