@@ -342,8 +342,8 @@ func newGroupRunner(t *testing.T, page string) *pageRunner {
 	r.run("mqhk sim init QSG1 --platform zos --members QM01 --backup-member QMBK --log-size 256KiB --active-logs 3 --smds-primary 2MiB --no-sync --configure")
 	r.writeStepFile("mqhk.d/policy.hcl", emergencyConfig)
 	r.run("mqhk sim mqsc QM01 'DEFINE QLOCAL(ORDERS.IN) QSGDISP(SHARED) CFSTRUCT(APP1)' 'DEFINE QLOCAL(PRIVATE)'")
-	r.run("mqhk note pageset-backup QSG1")
 	r.run("mqhk run # exit 3: never-backed-up")
+	r.run("mqhk note pageset-backup QSG1")
 	r.run("mqhk run --apply && mqhk sim put QM01 ORDERS.IN --count 10")
 	return r
 }

@@ -119,6 +119,7 @@ func TestBackupsPage(t *testing.T) {
 		},
 		"mqhk note pageset-backup QSG1 'tape 12'": func() {
 			runner.run("mqhk sim init QSG1 --platform zos --members QM01 --log-size 256KiB --smds-primary 2MiB --configure")
+			runner.run("mqhk run --target QSG1 --fail-on never")
 		},
 	}
 	runner.runSteps()

@@ -137,8 +137,9 @@ func TestCronPage(t *testing.T) {
 	r.writeStepFile("mqhk.d/store.hcl", "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\nsame_filesystem = true\n}\n")
 	r.run("mqhk sim mqsc QM01 'DEFINE QLOCAL(PRIVATE)' && mqhk sim put QM01 PRIVATE --count 1000 && mqhk sim get QM01 PRIVATE --count 1000")
 	r.run("mqhk sim mqsc QM1 'RESET QMGR TYPE(ADVANCELOG)' && mqhk sim control -- rcdmqimg -m QM1 -t all '*'")
-	r.run("mqhk sim advance 10m && mqhk note pageset-backup QSG1")
+	r.run("mqhk sim advance 10m")
 	r.run(dryRun + " # exit 3: never-backed-up")
+	r.run("mqhk note pageset-backup QSG1")
 
 	const listArchiveLogs = "ls estate/systems/SYS1/dasd | grep QM01.ARC"
 	runHourly := func(at string) {

@@ -5,8 +5,11 @@ import (
 	"errors"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/simcmd"
+	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/workload"
@@ -47,7 +50,17 @@ func CreateEstate(ctx context.Context, shared *cliutil.App, execute ExecuteFunc,
 		s.simArgs("cl", ibmiManager, "CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)",
 			"RCDMQMIMG OBJ(*ALL) OBJTYPE(*ALL) MQMNAME(ORDERS) DSPJRNDTA(*YES)"),
 		s.simArgs("control", "--", "rcdmqimg", "-m", linuxManager, "-t", "all", "*"),
-		[]string{"note", "pageset-backup", demoGroup, simcmd.BackupJobNote, "--estate", estate, "--config", config},
+	)
+	if err != nil {
+		return nil, err
+	}
+	svc := shared.Service() // the command would fail, because the new ledger has no run
+	svc.ConfigPath = config
+	backup := platform.Note{QueueManager: demoGroup, Kind: agentstate.PageSetBackup, Text: simcmd.BackupJobNote}
+	if _, err := svc.AddNote(ctx, service.Source{Estate: estate}, platform.NoteRequest{Note: backup}); err != nil {
+		return nil, err
+	}
+	err = s.run(ctx,
 		s.simArgs("advance", "4h"),
 		s.simArgs("mqsc", demoBackupMember, "BACKUP CFSTRUCT(*)"),
 		s.simArgs("advance", "10m"),
