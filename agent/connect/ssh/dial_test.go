@@ -101,6 +101,8 @@ func TestKnownHosts(t *testing.T) {
 			}
 		})
 	}
+	writeFile(t, server.KnownHosts, line(name, server.HostKeys[0])+"\ufeff"+line("@revoked *", server.HostKeys[0])) // joined files
+	wantError(t, connectError(t, newClient(server.Endpoint)), connect.ErrAuthentication, server.KnownHosts+":2")
 	must(t, os.Remove(server.KnownHosts))
 	wantError(t, connectError(t, newClient(server.Endpoint)), connect.ErrAuthentication, `"known_hosts"`)
 }
@@ -199,14 +201,5 @@ func TestValidate(t *testing.T) {
 		if err := e.Validate(); (err == nil) != (want == "") || err != nil && !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want an error about %s", e, err, want)
 		}
-	}
-}
-
-func TestUnreadableRevocationIsAnError(t *testing.T) {
-	const key = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIOMqqnkVzrm0SdG6UOoqKLsabgH5C9okWi0dh2l9GKJl\n"
-	file := filepath.Join(t.TempDir(), "known_hosts")
-	writeFile(t, file, "mq1 "+key+"\ufeff@revoked * "+key) // two files that were joined
-	if _, err := readKnownHost(file, "mq1:22"); err == nil || !strings.Contains(err.Error(), file+":2") {
-		t.Errorf("got %v, want an error about line 2", err)
 	}
 }
