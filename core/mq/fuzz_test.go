@@ -9,6 +9,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 	"github.com/google/go-cmp/cmp/cmpopts"
+
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // Any table that ReadTable accepts has the same cells as encoding/csv finds, and
@@ -42,7 +44,7 @@ func FuzzReadTable(f *testing.F) {
 // that Table.Cells agrees with Table.Rows.
 func checkMatchesCSV(t *testing.T, body []byte, table *Table) {
 	t.Helper()
-	reader := csv.NewReader(bytes.NewReader(bytes.TrimPrefix(body, byteOrderMark)))
+	reader := csv.NewReader(bytes.NewReader(textfile.Decode(body)))
 	reader.TrimLeadingSpace = true
 	reader.FieldsPerRecord = -1
 	all, err := reader.ReadAll()

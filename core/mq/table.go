@@ -10,6 +10,8 @@ import (
 	"strconv"
 	"strings"
 	"unicode"
+
+	"github.com/mqhk/mqhk/internal/textfile"
 )
 
 // Table is the response to an SQL query: CSV with a header row. Columns may come in any
@@ -179,13 +181,11 @@ func ReadNumber(row Row, column string) (uint64, error) {
 // Has reports whether the row's table has the column.
 func (r Row) Has(column string) bool { return r.table.Has(column) }
 
-var byteOrderMark = []byte("\xef\xbb\xbf")
-
 // ReadTable parses a CSV response. It rejects the whole response, naming the line, if the
 // header is missing, a column is unnamed or duplicated, or a row has the wrong number of
 // cells. It ignores blank lines.
 func ReadTable(body []byte) (*Table, error) {
-	body = bytes.TrimPrefix(body, byteOrderMark)
+	body = textfile.Decode(body)
 	reader := csv.NewReader(bytes.NewReader(body))
 	reader.TrimLeadingSpace = true
 	reader.FieldsPerRecord = -1 // until the header is known

@@ -35,7 +35,11 @@ func Parse(name string, r io.Reader, attach func(name string) ([]byte, error)) (
 		return nil, fmt.Errorf("reading transcript %s: more than %d MiB", name, maxSize>>20)
 	}
 	p := parser{file: name, attach: attach}
-	if err := p.parseLines(textfile.Decode(text)); err != nil {
+	decoded := textfile.Decode(text)
+	if i := bytes.LastIndex(text, []byte(headerPrefix)); i >= 0 && !bytes.HasSuffix(decoded, text[i:]) { // it would become part of the last body
+		return nil, fmt.Errorf("reading transcript %s: a header in UTF-8 follows text in UTF-16; save both parts as UTF-8, and join them again", name)
+	}
+	if err := p.parseLines(decoded); err != nil {
 		return nil, err
 	}
 	if err := p.checkDeclarations(); err != nil {

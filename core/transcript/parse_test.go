@@ -441,3 +441,13 @@ func TestErrorsEscapeControlCharacters(t *testing.T) {
 		t.Errorf("got warnings %q and error %v; want one warning without control characters", got.Warnings(), err)
 	}
 }
+
+func TestHeaderAppendedToUTF16IsAnError(t *testing.T) {
+	text := "\xff\xfe" + strings.Join(strings.Split(">>> FILE Q: x\na\n", ""), "\x00") + "\x00"
+	if _, err := Parse("joined.mqt", strings.NewReader(text), nil); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := Parse("joined.mqt", strings.NewReader(text+">>> HOLD Q\nID\n"), nil); err == nil || !strings.Contains(err.Error(), "UTF-16") {
+		t.Errorf("got %v, want an error about the encoding", err)
+	}
+}

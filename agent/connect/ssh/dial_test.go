@@ -101,8 +101,10 @@ func TestKnownHosts(t *testing.T) {
 			}
 		})
 	}
-	writeFile(t, server.KnownHosts, line(name, server.HostKeys[0])+"\ufeff"+line("@revoked *", server.HostKeys[0])) // joined files
-	wantError(t, connectError(t, newClient(server.Endpoint)), connect.ErrAuthentication, server.KnownHosts+":2")
+	for _, marker := range []string{"\ufeff@revoked *", "@Revoked *"} {
+		writeFile(t, server.KnownHosts, line(name, server.HostKeys[0])+line(marker, server.HostKeys[0]))
+		wantError(t, connectError(t, newClient(server.Endpoint)), connect.ErrAuthentication, server.KnownHosts+":2")
+	}
 	must(t, os.Remove(server.KnownHosts))
 	wantError(t, connectError(t, newClient(server.Endpoint)), connect.ErrAuthentication, `"known_hosts"`)
 }

@@ -46,7 +46,7 @@ func readKnownHost(file, address string) (*knownHost, error) {
 		switch {
 		case err == nil:
 			hasValidLine = true
-		case strings.Contains(fields[0], "@revoked"): // to skip it would trust its key
+		case strings.Contains(fields[0], "@"): // it may be meant to revoke a key
 			return nil, fmt.Errorf("%s:%d %w", file, i+1, err)
 		case h.invalidLine == nil:
 			h.invalidLine = fmt.Errorf("%s:%d %w", file, i+1, err)
@@ -71,6 +71,9 @@ func (h *knownHost) addLine(number int, fields []string) error {
 	if fields[0] == "@cert-authority" || fields[0] == "@revoked" {
 		marker = fields[0]
 		fields = fields[1:]
+	}
+	if strings.HasPrefix(fields[0], "@") {
+		return errors.New("has a marker other than @cert-authority and @revoked")
 	}
 	if len(fields) < 3 {
 		return errors.New(`is not of the form "HOST TYPE KEY"`)
