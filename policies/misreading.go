@@ -1,6 +1,7 @@
 package policies
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -34,6 +35,9 @@ func CheckNotMonths(text string) error {
 	if n >= int(minPlainMinutes.Minutes()) {
 		return nil
 	}
+	if n == 0 {
+		return errors.New(`"0m": write "0s"`)
+	}
 	return fmt.Errorf(`%q is %s, not %s; write "%dd" for %[3]s, or "%[5]ds" for %[2]s`,
 		match[0], humanize.Count(n, "minute"), humanize.Count(n, "month"), n*31, n*60)
 }
@@ -49,8 +53,8 @@ func (r *reader) checkDuration(s setting) {
 }
 
 var (
-	homeOrVariable = lazyregexp.New(`^(?:~|\$|%[^/\\%]+%)`)
-	hostOrScheme   = lazyregexp.New(`^[^/\\]{2,}:`) // one letter is a drive of Windows
+	homeOrVariable = lazyregexp.New(`^~|(?:^|[/\\])(?:\$\w|\$\{|%[^/\\%]+%)`)
+	hostOrScheme   = lazyregexp.New(`^(?:[^/\\]{2,}:|\\\\)`) // one letter is a drive of Windows
 )
 
 // checkStorePath reports the path of a store that a shell or another program would read differently.
@@ -59,6 +63,10 @@ func (r *reader) checkStorePath(b *block) {
 	written := b.text("path")
 	var problem string
 	switch {
+	case filepath.IsAbs(written):
+		return
+	case strings.HasPrefix(written, " "):
+		problem = "remove the space at the start"
 	case homeOrVariable.MatchString(written):
 		problem = "mqhk expands neither ~ nor variables in the path of a store; write the absolute path"
 	case strings.HasPrefix(strings.ToLower(written), "s3://"):

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 )
@@ -41,6 +42,7 @@ func TestStorePathsThatWouldBecomeAFolder(t *testing.T) {
 	for path, isRefused := range map[string]bool{
 		"~": true, "~/vault": true, "~mqm/vault": true, "$HOME/vault": true, "%APPDATA%/vault": true,
 		"nas:/export/mq": true, "mqm@nas:vault": true, "10.0.0.5:/mq": true, "s3://logs": true, "file:///mq/vault": true,
+		"backup/$USER": true, " /backup": true, `\\nas\mq`: runtime.GOOS != "windows",
 		"D:/vault": false, `d:\vault`: false, "/mq/vault": false, "../vault": false, "./~/vault": false, "vault~": false, "/mq/a:b": false,
 	} {
 		_, err := loadTextWith(t, Checks{}, fmt.Sprintf("store \"s\" {\nkind = \"directory\"\npath = %q\n}\n", path))

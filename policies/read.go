@@ -124,7 +124,7 @@ func (r *reader) readTask(b *block, p Policy) Task {
 }
 
 func (r *reader) warnShortWindow(b *block, window time.Duration) {
-	if window >= minPlainMinutes && window < time.Hour {
+	if window >= minPlainMinutes && window < time.Hour && minutesAlone.MatchString(b.args["recovery_window"].value.text) {
 		r.diags.warn(b.pos("recovery_window"), "recovery window of less than an hour", `"m" means minutes; write a month as "31d"`)
 	}
 }

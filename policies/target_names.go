@@ -35,7 +35,8 @@ type UnknownName struct {
 	Use    NameUse
 	At     Position
 
-	hint string // what to write instead; may be empty
+	hint      string // what to write instead; may be empty
+	isCertain bool   // the hint names the target that is meant
 }
 
 // StopsRemoval reports whether the policy could delete what its author meant to keep. A target that is
@@ -66,10 +67,13 @@ func (n UnknownName) advice(step string) string {
 		step += " " + asSentence(n.hint)
 	}
 	name, isExact := n.ExactName()
-	if !isExact {
-		return step + " If its targets are on other hosts, add their names to the policy's list elsewhere."
+	if n.isCertain { // to declare the name would only hide the mistake
+		return step
 	}
-	return fmt.Sprintf("%s If it is a target of another host, add %q to the policy's list elsewhere.", step, name)
+	if !isExact {
+		return step + " If its targets are on other hosts, list their names in the policy, as in elsewhere = [\"QM2\"]."
+	}
+	return fmt.Sprintf("%s If it is a target of another host, list it in the policy: elsewhere = [%q]. If it is gone for good, retire it.", step, name)
 }
 
 func asSentence(text string) string {
@@ -140,7 +144,9 @@ func (c *Configuration) UnknownNames(list []Policy, others ...mq.Target) (unknow
 		known := slices.Concat(targets, p.elsewhere)
 		for _, name := range unmatchedNames(p.names, known) {
 			if name.isMeantFor(known) {
-				unknown = append(unknown, UnknownName{Policy: p.Name, Text: name.text, Use: name.use, At: name.at, hint: c.hintFor(name, known)})
+				n := UnknownName{Policy: p.Name, Text: name.text, Use: name.use, At: name.at}
+				n.hint, n.isCertain = c.hintFor(name, known)
+				unknown = append(unknown, n)
 			}
 		}
 	}
@@ -185,27 +191,28 @@ func (n targetName) inOtherCase(targets []mq.Target) (mq.Target, bool) {
 }
 
 // hintFor says which target a name seems to mean.
-func (c *Configuration) hintFor(n targetName, known []mq.Target) string {
+func (c *Configuration) hintFor(n targetName, known []mq.Target) (hint string, isCertain bool) {
 	name := withoutPlatform(n.text)
-	if t, ok := n.inOtherCase(known); ok && strings.Contains(name, "*") {
-		return fmt.Sprintf("letter case matters, so it does not match %s", t.Name)
+	other, differsInCase := n.inOtherCase(known)
+	if differsInCase && strings.Contains(name, "*") {
+		return fmt.Sprintf("letter case matters, so it does not match %s", other.Name), true
 	}
 	isName := func(other string) bool { return strings.EqualFold(other, name) }
 	var labels []string
 	for _, t := range c.Targets {
 		switch {
 		case t.Connection == nil && isName(t.Name):
-			return "the group has no connection, so its members are the targets: " + strings.Join(t.Members, ", ")
+			return "the group has no connection, so its members are the targets: " + strings.Join(t.Members, ", "), true
 		case t.Connection != nil && slices.ContainsFunc(t.Members, isName):
-			return fmt.Sprintf("it is a member of a queue-sharing group, and tasks run on the group: write %q", t.Name)
+			return fmt.Sprintf("it is a member of a queue-sharing group, and tasks run on the group: write %q", t.Name), true
 		case t.Manager != "" && isName(t.Manager):
 			labels = append(labels, t.Name)
 		}
 	}
 	if len(labels) > 0 {
-		return "write the labels of that queue manager's targets: " + strings.Join(labels, ", ")
+		return "write the labels of that queue manager's targets: " + strings.Join(labels, ", "), true
 	}
-	return n.suggestion(known)
+	return n.suggestion(known), differsInCase
 }
 
 func (n targetName) suggestion(known []mq.Target) string {

@@ -354,7 +354,7 @@ func (e Evidence) watched() proof {
 	case e.WhyDropped != "":
 		return gapf(w.At, "%s", e.WhyDropped).
 			withRemedy(`If this host was renamed, correct "host" in the target's connection block. ` +
-				"If the target has moved, run mqhk for it on its new host. Unless the hosts share a ledger, also remove it from the configuration here.")
+				"If the target has moved, run mqhk for it on its new host. Unless the hosts share a ledger, also run `mqhk target retire {target} --keep-copies --apply` here.")
 	case !e.Configured:
 		return gapf(w.At, "the target is no longer in the configuration").
 			withRemedy("Restore the file that defined it. If it is gone for good, run `mqhk target retire {target}`.")

@@ -16,6 +16,9 @@ type Peer struct {
 	// IsClone is set once both targets have been active at the same time, with this QMID. They do not
 	// count as instances of one queue manager afterwards, unless an operator runs "mqhk target accept".
 	IsClone bool `json:"is_clone,omitempty"`
+	// IsInDoubt is set if the standby could also have belonged to a third target. Such peers obey each
+	// other's settings, which can only keep more log, and share nothing else.
+	IsInDoubt bool `json:"is_in_doubt,omitempty"`
 }
 
 // SetPeer replaces the entry for another target in w.Peers, or removes it if peer is zero.
@@ -30,10 +33,10 @@ func (w *Watch) SetPeer(target string, peer Peer) {
 	w.Peers[target] = peer
 }
 
-// OtherInstances returns the peers that are not clones. They have the same log, or may yet prove to have it.
+// OtherInstances returns the peers that are neither clones nor in doubt. They have the same log, or may yet prove to have it.
 func (w Watch) OtherInstances() []string {
 	names := slices.Sorted(maps.Keys(w.Peers))
-	return slices.DeleteFunc(names, func(name string) bool { return w.Peers[name].IsClone })
+	return slices.DeleteFunc(names, func(name string) bool { return w.Peers[name].IsClone || w.Peers[name].IsInDoubt })
 }
 
 // IsActive reports whether the last attempt found the active instance on this target.
@@ -43,6 +46,11 @@ func (w Watch) IsActive() bool { return w.IsRunning() && !w.Standby }
 // one QMID. That stays true while either target is stopped or cannot be reached. It ends when one of
 // them reports another QMID, or turns out to be a clone.
 func (w Watch) HasSameLog(other Watch) bool {
+	return w.MayHaveSameLog(other) && !w.Peers[other.Target].IsInDoubt
+}
+
+// MayHaveSameLog is like HasSameLog, but includes the peers that are in doubt.
+func (w Watch) MayHaveSameLog(other Watch) bool {
 	peer, ok := w.Peers[other.Target]
 	return ok && !peer.IsClone && peer.QMID == w.Activity.QMID && peer.QMID == other.Activity.QMID
 }
@@ -73,6 +81,10 @@ func (w Watch) NextPeers(others []Watch) map[string]Peer {
 			peers[other.Target] = Peer{QMID: other.Activity.QMID}
 		case other.mayBeStandbyOf(w, all):
 			peers[other.Target] = Peer{QMID: w.Activity.QMID}
+		case w.isStandbyBeside(other) && peers[other.Target].QMID != other.Activity.QMID:
+			peers[other.Target] = Peer{QMID: other.Activity.QMID, IsInDoubt: true}
+		case other.isStandbyBeside(w) && peers[other.Target].QMID != w.Activity.QMID:
+			peers[other.Target] = Peer{QMID: w.Activity.QMID, IsInDoubt: true}
 		}
 	}
 	return peers
@@ -82,7 +94,7 @@ func (w Watch) NextPeers(others []Watch) map[string]Peer {
 // could be the one that w stands by for. A clone has the QMID of its original, so nothing else tells
 // which of the two w belongs to. The third targets are those in all, and the earlier peers of w.
 func (w Watch) mayBeStandbyOf(active Watch, all []Watch) bool {
-	if !w.SharesLog || w.Failures > 0 || !active.IsActive() || active.Activity.QMID == "" {
+	if !w.isStandbyBeside(active) {
 		return false
 	}
 	if w.isPeerOf(active.Target, active.Activity.QMID) { // it was decided before
@@ -103,6 +115,10 @@ func (w Watch) mayBeStandbyOf(active Watch, all []Watch) bool {
 		}
 	}
 	return true
+}
+
+func (w Watch) isStandbyBeside(active Watch) bool {
+	return w.SharesLog && w.Failures == 0 && active.IsActive() && active.Activity.QMID != ""
 }
 
 // isPeerOf reports whether w or the named target was a standby while the other was active with a QMID.

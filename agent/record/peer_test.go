@@ -17,6 +17,7 @@ type cloneSite struct {
 	active  map[byte]string // the target with the active instance, by log
 	starts  map[byte]int
 	now     time.Time
+	silent  []Watch // of further targets, which never answer
 }
 
 // watchAll changes the site at random, and then watches each target. A third of them do not answer.
@@ -46,7 +47,7 @@ func (s *cloneSite) watchAll(isHealthy bool) {
 	for _, name := range names {
 		own := s.watches[name]
 		others := slices.DeleteFunc(slices.Collect(maps.Values(s.watches)), func(w Watch) bool { return w.Target == name })
-		for otherName, peer := range own.NextPeers(others) {
+		for otherName, peer := range own.NextPeers(append(others, s.silent...)) {
 			other := s.watches[otherName]
 			own.SetPeer(otherName, peer)
 			other.SetPeer(name, peer)
@@ -100,5 +101,21 @@ func TestInstancesHaveTheSameLogAfterAFailover(t *testing.T) {
 		if !s.watches["p0"].HasSameLog(s.watches["p1"]) {
 			t.Errorf("seed %d: %+v", seed, s.watches)
 		}
+	}
+}
+
+func TestThirdTargetThatNeverAnswersLeavesInstancesInDoubt(t *testing.T) {
+	s := newCloneSite(1, "p0", "p1")
+	s.silent = []Watch{{Target: "dr", Failures: 1}}
+	for s.watches["p0"].Activity.QMID == "" || s.watches["p1"].Activity.QMID == "" {
+		s.watchAll(true)
+	}
+	if a, b := s.watches["p0"], s.watches["p1"]; a.HasSameLog(b) || !a.MayHaveSameLog(b) {
+		t.Errorf("peers: %+v", a.Peers)
+	}
+	s.silent = nil
+	s.watchAll(true)
+	if a, b := s.watches["p0"], s.watches["p1"]; !a.HasSameLog(b) {
+		t.Errorf("peers without the third target: %+v", a.Peers)
 	}
 }

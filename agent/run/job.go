@@ -114,11 +114,11 @@ func (r *runner) newJob(target mq.Target, policy policies.Policy, task policies.
 	return j
 }
 
-func (r *runner) suspensionsOf(ctx context.Context, j job) []finding.Finding {
+func (r *runner) suspensionsOn(ctx context.Context, j job, target mq.Target) []finding.Finding {
 	if r.Suspensions == nil {
 		return nil
 	}
-	return j.completeFindings(r.Suspensions(ctx, j.policy, j.target))
+	return j.completeFindings(r.Suspensions(ctx, j.policy, target))
 }
 
 // isPostponed reports whether a job starts only when the others have ended on all targets. A run
@@ -143,7 +143,7 @@ func (r *runner) prepareJobs(ctx context.Context) ([]job, error) {
 	var toConfigure []*job
 	for i, j := range jobs {
 		jobs[i].position = i
-		jobs[i].suspensions = r.suspensionsOf(ctx, j)
+		jobs[i].suspensions = r.suspensionsOn(ctx, j, j.target)
 		if !r.isPostponed(j) {
 			toConfigure = append(toConfigure, &jobs[i])
 		}

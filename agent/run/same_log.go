@@ -17,11 +17,15 @@ func (r *runner) withInstances(ctx context.Context, j job) (job, error) {
 		return j, err
 	}
 	for _, instance := range instances {
+		j.suspensions = j.completeFindings(j.suspensions, r.suspensionsOn(ctx, j, instance.Target))
+		if instance.IsLeftAlone {
+			j.suspensions = append(j.suspensions, instance.LeftAloneFinding(j.target))
+		}
 		var window time.Duration
 		if r.Windows != nil {
-			window = LongestWindow(r.Windows(instance)).Length()
+			window = LongestWindow(r.Windows(instance.Target)).Length()
 		}
-		constraints := r.Constraints(instance)
+		constraints := r.Constraints(instance.Target)
 		for _, c := range constraints {
 			window = max(window, c.Rule.RecoveryWindow)
 		}

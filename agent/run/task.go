@@ -68,7 +68,7 @@ func (r *runner) planTask(ctx context.Context, res *result, shared *targetState,
 	}
 	res.notePlan(j, proposed)
 	res.facts.Rounds = append(res.facts.Rounds, round)
-	if !checked.IsBlocked() {
+	if !checked.IsBlocked() && !j.guarded().IsSuspended() {
 		res.dryPlan = r.newDryPlan(j, proposed, checked)
 	}
 	if r.isSaving {

@@ -7,6 +7,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/run"
+	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -44,11 +45,43 @@ func (o otherTargets) Namesakes(own mq.Target) []string {
 
 // Instance counts a target that is not configured here only if it has a target block. Otherwise the
 // settings of a host that was removed long ago could never be changed.
-func (o otherTargets) Instance(name string, own mq.Target) (mq.Target, bool) {
+func (o otherTargets) Instance(name string, own mq.Target) (operation.Instance, bool) {
 	isConfigured := slices.ContainsFunc(o.targets.all, func(t mq.Target) bool { return t.Name == name })
 	hasBlock := slices.ContainsFunc(o.knownPolicies(), func(p policies.Policy) bool { return p.Target == name })
-	instance := mq.Target{Name: name, Manager: own.ManagerName(), Platform: own.Platform}
-	return o.withWindows([]mq.Target{instance})[0], isConfigured || hasBlock
+	other := o.withWindows([]mq.Target{instanceNamed(name, own)})[0]
+	keepsAll := other.LacksWindow && !own.LacksWindow || len(o.retentionConstraints(other)) == 0 && len(o.retentionConstraints(own)) > 0
+	isDecidedHere := hasBlock || !o.isOnOtherHost(name) // another host may have a policy of its own
+	return operation.Instance{Target: other, IsLeftAlone: keepsAll && isDecidedHere}, isConfigured || hasBlock
+}
+
+func instanceNamed(name string, own mq.Target) mq.Target {
+	return mq.Target{Name: name, Manager: own.ManagerName(), Platform: own.Platform}
+}
+
+// withPeers returns a target, followed by those that may have its log according to the stored watches.
+// Unlike [operation.Env.Instances], it asks no target, and includes a standby that has never been active.
+func (s *Session) withPeers(ctx context.Context, target mq.Target) []mq.Target {
+	all := []mq.Target{target}
+	if s.state.Ledger == nil {
+		return all
+	}
+	watch, _ := s.state.Ledger.Watch(ctx, target.Name) // the check of the ledger reports an error
+	for name, peer := range watch.Peers {
+		if !peer.IsClone && (watch.Activity.QMID == "" || watch.Activity.QMID == peer.QMID) {
+			all = append(all, instanceNamed(name, target))
+		}
+	}
+	return all
+}
+
+// isOnOtherHost reports whether a configured target is local to another host.
+func (s *Session) isOnOtherHost(name string) bool {
+	t, ok := s.Config.Target(name)
+	if !ok || t.Connection == nil || t.Connection.Kind != localKind {
+		return false
+	}
+	host, _ := t.Connection.Settings.Get("host").(string)
+	return checkTargetHost(t.Target, host) != nil
 }
 
 func (o otherTargets) UnsharedPolicy(name string, own mq.Target) string {

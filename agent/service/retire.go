@@ -58,7 +58,8 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 		return result, err
 	}
 	result.ConfiguredAt = retiree.configuredAt
-	if r.KeepCopies && retiree.configuredAt != "" {
+	hasMoved := sess.isOnOtherHost(result.Target) && !sess.Config.Ledger.IsShared() // its new host has another ledger
+	if r.KeepCopies && retiree.configuredAt != "" && !hasMoved {
 		return result, InvalidErrorf("%s is still in the configuration, at %s; remove it there first", result.Target, retiree.configuredAt)
 	}
 	if !r.Undo && !r.KeepCopies {

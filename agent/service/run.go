@@ -229,10 +229,15 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 	if err != nil {
 		return run.Eligibility{Target: target.Name, Segment: segment}, failedError(err)
 	}
-	for _, t := range append(instances, target) {
-		target.RecoveryWindow = max(target.RecoveryWindow, t.RecoveryWindow)
+	for _, instance := range append(instances, operation.Instance{Target: target}) {
+		target.RecoveryWindow = max(target.RecoveryWindow, instance.RecoveryWindow)
 		if len(constraints) > 0 {
-			constraints = append(constraints, sess.bindingRules(t)...)
+			constraints = append(constraints, sess.bindingRules(instance.Target)...)
+		}
+		if suspensions := sess.suspensions(ctx, policies.Policy{}, instance.Target); len(suspensions) > 0 {
+			objection = errors.New(suspensions[0].Message)
+		} else if instance.IsLeftAlone {
+			objection = errors.New(instance.LeftAloneFinding(target).Message)
 		}
 	}
 	if sess.EstateDir(target) != "" { // an estate has its own clock

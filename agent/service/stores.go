@@ -195,9 +195,10 @@ func (s *Service) newStateStore() *store.Documents {
 // listed blocks deletion, so a target must not depend on one that it does not use.
 func (s *Session) readsSegmentsIn(ctx context.Context, target mq.Target, name string) bool {
 	isForLog := func(t policies.Task) bool { return t.Store == name && !t.IsForFiles() }
-	return s.readsStore(target, name, isForLog, func() ([]mq.Target, error) {
-		return s.state.Ledger.ArchivedTargets(ctx, name, target.Name)
-	})
+	reads := func(t mq.Target) bool {
+		return s.readsStore(t, name, isForLog, func() ([]mq.Target, error) { return s.state.Ledger.ArchivedTargets(ctx, name, t.Name) })
+	}
+	return reads(target) || slices.ContainsFunc(s.withPeers(ctx, target)[1:], reads) // copies from before a failover
 }
 
 // readsAnythingIn is like readsSegmentsIn, and also selects the stores of the target's documents.

@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"slices"
@@ -14,7 +15,7 @@ import (
 
 // withoutNamesInLedger drops the names of retired targets, and of those that were run from a transcript
 // or an estate. No configuration lists such targets. l may be nil. If it cannot be read, the names stay.
-func withoutNamesInLedger(ctx context.Context, l *ledger.Ledger, names []policies.UnknownName) []policies.UnknownName {
+func withoutNamesInLedger(ctx context.Context, l *ledger.Ledger, config *policies.Configuration, names []policies.UnknownName) []policies.UnknownName {
 	if l == nil {
 		return names
 	}
@@ -28,8 +29,22 @@ func withoutNamesInLedger(ctx context.Context, l *ledger.Ledger, names []policie
 			candidates = slices.Collect(maps.Values(watches))
 		}
 		return slices.ContainsFunc(candidates, func(w record.Watch) bool {
-			return w.Target != "" && (w.Retired != nil || !w.Managed) && n.Matches(mq.Target{Name: w.Target, Platform: w.Platform})
+			isKnown := w.Target != "" && (w.Retired != nil || !w.Managed) && n.Matches(mq.Target{Name: w.Target, Platform: w.Platform})
+			return isKnown && !wasRenamed(ctx, l, config, w)
 		})
+	})
+}
+
+// wasRenamed reports whether the queue manager of a former target is now configured under another label.
+// What a policy says of the old label was then meant for the new one. Instances and clones are peers.
+func wasRenamed(ctx context.Context, l *ledger.Ledger, config *policies.Configuration, former record.Watch) bool {
+	return former.Activity.QMID != "" && slices.ContainsFunc(config.Targets, func(t policies.Target) bool {
+		if t.ManagerName() != cmp.Or(former.Manager, former.Target) {
+			return false
+		}
+		watch, _ := l.Watch(ctx, t.Name)
+		_, isPeer := watch.Peers[former.Target]
+		return watch.Activity.QMID == former.Activity.QMID && !isPeer
 	})
 }
 
@@ -42,7 +57,7 @@ func (s *Service) unknownNamesOf(ctx context.Context, config *policies.Configura
 	}
 	l := s.openOptionalLedger(ctx)
 	defer s.CloseLedger(l)
-	return withoutNamesInLedger(ctx, l, names)
+	return withoutNamesInLedger(ctx, l, config, names)
 }
 
 // checkNames returns the unknown names of a configuration as [policies.Diagnostics], or nil.
@@ -73,7 +88,7 @@ func (s *Session) findNamesOutsideConfig() {
 // unknownNames asks the ledger each time, because an agent goes on running while a target is retired.
 func (s *Session) unknownNames(ctx context.Context, isWanted func(policies.UnknownName) bool) []policies.UnknownName {
 	wanted := slices.DeleteFunc(slices.Clone(s.namesOutsideConfig), func(n policies.UnknownName) bool { return !isWanted(n) })
-	return withoutNamesInLedger(ctx, s.state.Ledger, wanted)
+	return withoutNamesInLedger(ctx, s.state.Ledger, s.Config, wanted)
 }
 
 func isNameOf(n policies.UnknownName, p policies.Policy) bool {
@@ -120,8 +135,9 @@ func (s *Session) bindsOthers(policy policies.Policy, target mq.Target) bool {
 // every task on a target, whatever its mode, so it stops for a mistake in any of their policies.
 func (s *Session) pruneSuspension(ctx context.Context, target mq.Target) string {
 	names := s.unknownNames(ctx, func(n policies.UnknownName) bool {
-		coversTarget := func(p policies.Policy) bool { return isNameOf(n, p) && len(tasksOn(target, p)) > 0 }
-		return n.StopsRemoval() && slices.ContainsFunc(s.knownPolicies(), coversTarget)
+		return n.StopsRemoval() && slices.ContainsFunc(s.withPeers(ctx, target), func(t mq.Target) bool {
+			return slices.ContainsFunc(s.knownPolicies(), func(p policies.Policy) bool { return isNameOf(n, p) && len(tasksOn(t, p)) > 0 })
+		})
 	})
 	if len(names) == 0 {
 		return ""

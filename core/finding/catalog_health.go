@@ -61,8 +61,10 @@ var healthCatalog = []Entry{
 			"If they were invalid at its start, it runs no task, and only watches the targets that it can read.",
 		Remedy: "Correct the errors that `mqhk policy validate` shows. The agent then reloads the files."},
 	{Code: ConfigDiffers, Severity: Warning, BlocksDeletion: false,
+		Traits: BlocksAsPrecaution,
 		Meaning: "For more than ten minutes, running agents have had different settings for keeping the log of one target, such as different recovery windows. " +
-			"Each agent obeys only its own settings, so one agent can delete log that another agent is meant to keep.",
+			"Each agent obeys only its own settings, so one agent can delete log that another agent is meant to keep.\n\n" +
+			"A run also reports this finding if another target has the same log, and its settings would keep that log for ever. For example, a policy excludes that target, or gives it mode `plan`.",
 		Remedy: "Give all these hosts the same policy files. The agents then reload them."},
 	{Code: ScriptAlarm, Severity: Warning, BlocksDeletion: false,
 		Traits: SurvivesFailover,

@@ -139,7 +139,7 @@ func (e Editor) Plan(r Request) (Plan, error) {
 		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
 	}
 	if slices.ContainsFunc(instances[1:], e.isOnOtherHost) {
-		lines = append(lines, fmt.Sprintf("Also add %s to the policy's list elsewhere, because a host that does not know a name deletes no log.", humanize.List(names(instances))))
+		lines = append(lines, fmt.Sprintf("Also list the instances in the policy, because a host that does not know a name deletes no log: elsewhere = %s", policies.FormatValue(0, names(instances))))
 	}
 	if e.hasNamesake(r.Target, instances) || e.Config.Ledger.IsShared() && len(instances) <= len(r.SameLog) {
 		lines = append(lines, fmt.Sprintf("If another target is a standby of %s, give it the same block.", r.Target.Name))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
@@ -19,7 +20,7 @@ func (f *Fleet) mayShareLog(name string) bool {
 	}
 	for otherName, peer := range own.Peers {
 		other := f.watches[otherName]
-		isUnproved := !peer.IsClone && peer.QMID == own.Activity.QMID && other.Activity.QMID == ""
+		isUnproved := peer == record.Peer{QMID: own.Activity.QMID} && other.Activity.QMID == ""
 		if own.HasSameLog(other) || isUnproved && other.Retired == nil {
 			return true
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
@@ -25,10 +26,25 @@ type OtherTargets interface {
 	Namesakes(own mq.Target) []string
 	// Instance returns the named target, which has the log of own. It returns false if the configuration
 	// has no settings for it.
-	Instance(name string, own mq.Target) (mq.Target, bool)
+	Instance(name string, own mq.Target) (Instance, bool)
 	// UnsharedPolicy returns a policy that protects the log of the named target by a rule that
 	// does not bind own, or "".
 	UnsharedPolicy(name string, own mq.Target) string
+}
+
+// Instance is another target with the log of a target.
+type Instance struct {
+	mq.Target
+	// IsLeftAlone is set if the policies let mqhk remove the log through the other target, but not through
+	// this one. For example, they exclude it, or give it mode plan.
+	IsLeftAlone bool
+}
+
+// LeftAloneFinding says why nothing is removed through target while i is left alone.
+func (i Instance) LeftAloneFinding(target mq.Target) finding.Finding {
+	f := guard.SettingsDiffer(target, i.Name, "no policy lets mqhk delete that log there")
+	f.BlocksDeletion = true
+	return f
 }
 
 func isActive(snap snapshot.Snapshot) bool {

@@ -24,77 +24,84 @@ type SameLogs struct {
 	env Env
 
 	mu    sync.Mutex
-	found map[string][]string // by target
+	found map[string]sameLog // by target
 }
+
+// sameLog names the other targets that have the log of one target, and those that may have it.
+type sameLog struct{ known, inDoubt []string }
 
 // NewSameLogs returns a SameLogs that uses only the ledger, the clocks, the log and the other targets of env.
 func NewSameLogs(env Env) *SameLogs {
-	return &SameLogs{env: env, found: map[string][]string{}}
+	return &SameLogs{env: env, found: map[string]sameLog{}}
 }
 
 // Find returns the names of the other targets that have the log of target. querier reads target.
 func (s *SameLogs) Find(ctx context.Context, querier mq.Querier, target mq.Target) []string {
-	if s == nil {
-		return nil
-	}
-	names, isKnown := s.lookUp(target.Name)
-	if isKnown {
-		return names
+	return s.find(ctx, querier, target).known
+}
+
+func (s *SameLogs) find(ctx context.Context, querier mq.Querier, target mq.Target) sameLog {
+	found, isKnown := s.lookUp(target.Name)
+	if s == nil || isKnown {
+		return found
 	}
 
-	names = s.env.findSameLog(ctx, querier, target)
+	found = s.env.findSameLog(ctx, querier, target)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if _, isKnown := s.found[target.Name]; !isKnown { // two tasks may have asked at the same time
-		s.found[target.Name] = names
+		s.found[target.Name] = found
 	}
 	return s.found[target.Name]
 }
 
 // Found returns what [SameLogs.Find] has returned for the named target, or nil if it was not called.
 func (s *SameLogs) Found(name string) []string {
-	names, _ := s.lookUp(name)
-	return names
+	found, _ := s.lookUp(name)
+	return found.known
 }
 
-func (s *SameLogs) lookUp(name string) (names []string, isKnown bool) {
+func (s *SameLogs) lookUp(name string) (found sameLog, isKnown bool) {
 	if s == nil {
-		return nil, false
+		return sameLog{}, false
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	names, isKnown = s.found[name]
-	return names, isKnown
+	found, isKnown = s.found[name]
+	return found, isKnown
 }
 
 // SameLog returns the other targets with the log of the named one. If the operation has not looked at
 // that target, the stored watches decide.
 func (e Env) SameLog(ctx context.Context, name string) ([]string, error) {
-	if names, isKnown := e.SameLogs.lookUp(name); isKnown || e.Ledger == nil {
-		return names, nil
+	if found, isKnown := e.SameLogs.lookUp(name); isKnown || e.Ledger == nil {
+		return found.known, nil
 	}
 	return e.Ledger.SameLog(ctx, name)
 }
 
-// Instances returns the other targets with the log of target. Whatever their settings keep must be kept.
-func (e Env) Instances(ctx context.Context, target mq.Target) ([]mq.Target, error) {
+// Instances returns the other targets that have the log of target, or may have it.
+// Whatever their settings keep must be kept.
+func (e Env) Instances(ctx context.Context, target mq.Target) ([]Instance, error) {
 	if e.OtherTargets == nil || e.Ledger == nil {
 		return nil, nil
 	}
-	names, isKnown := e.SameLogs.lookUp(target.Name)
+	found, isKnown := e.SameLogs.lookUp(target.Name)
 	if !isKnown && len(e.relatedWatches(ctx, target, e.LastWatch(ctx, target.Name))) > 0 {
 		err := e.Observe(ctx, target, func(cache *querycache.Cache) error {
-			names = e.SameLogs.Find(ctx, cache.Source(), target)
+			found = e.SameLogs.find(ctx, cache.Source(), target)
 			return nil
 		})
 		if err != nil {
 			return nil, err
 		}
 	}
-	var instances []mq.Target
-	for _, name := range names {
+	var instances []Instance
+	for _, name := range slices.Concat(found.known, found.inDoubt) {
 		if instance, ok := e.OtherTargets.Instance(name, target); ok {
+			// A site often leaves a clone alone on purpose, and that must not fill the disk of production.
+			instance.IsLeftAlone = instance.IsLeftAlone && slices.Contains(found.known, name)
 			instances = append(instances, instance)
 		}
 	}
@@ -130,7 +137,7 @@ func (e Env) MergeSidecar(ctx context.Context, name string, sidecar ledger.Sidec
 
 // findSameLog does not rely on the target's stored watch alone. The first run after a failover comes
 // before the watch that shows the QMID of the new active instance, and mqhk plan stores no watch at all.
-func (e Env) findSameLog(ctx context.Context, querier mq.Querier, target mq.Target) []string {
+func (e Env) findSameLog(ctx context.Context, querier mq.Querier, target mq.Target) (found sameLog) {
 	own := e.LastWatch(ctx, target.Name)
 	own.Target = target.Name
 	others := e.relatedWatches(ctx, target, own)
@@ -138,7 +145,7 @@ func (e Env) findSameLog(ctx context.Context, querier mq.Querier, target mq.Targ
 		return other.Activity.QMID != "" && !own.Activity.IsOtherManager(other.Activity)
 	}
 	if len(own.Peers) == 0 && !slices.ContainsFunc(others, mayHaveOwnQMID) {
-		return nil
+		return found
 	}
 
 	c, err := drivers.For(target).Condition(ctx, querier, target, own.JournalLocation)
@@ -150,13 +157,14 @@ func (e Env) findSameLog(ctx context.Context, querier mq.Querier, target mq.Targ
 
 	others = e.refreshActive(ctx, own, others)
 	own.Peers = own.NextPeers(others)
-	var names []string
 	for _, other := range others {
 		if own.HasSameLog(other) {
-			names = append(names, other.Target)
+			found.known = append(found.known, other.Target)
+		} else if own.MayHaveSameLog(other) {
+			found.inDoubt = append(found.inDoubt, other.Target)
 		}
 	}
-	return names
+	return found
 }
 
 // recordPeers adds what the stored watches show to the peers of a target, and to those of the others.

@@ -176,6 +176,9 @@ func (p *Options) observe(ctx context.Context) (snap snapshot.Snapshot, unmarked
 	}
 	for _, instance := range instances {
 		p.Target.RecoveryWindow = max(p.Target.RecoveryWindow, instance.RecoveryWindow)
+		if instance.IsLeftAlone {
+			p.Suspension = instance.LeftAloneFinding(p.Target).Message
+		}
 	}
 	snap, err = p.Snapshot(ctx, p.Target, platform.Retention{})
 	if err != nil {

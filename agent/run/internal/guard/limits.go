@@ -9,6 +9,7 @@ import (
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -107,6 +108,9 @@ type deferral struct {
 	code        finding.Code // OtherPolicyKeeps or LimitReached
 	policy      string       // whose rule or limit applies
 	explanation string
+	// unsavedOf names another target with the same log if that target keeps the segment, and treats
+	// unsaved segments differently. The task may then never do what that target waits for.
+	unsavedOf string
 }
 
 // findDeferrals returns the removals of a plan that must wait, in plan order. A plugin knows only
@@ -125,14 +129,19 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 	check := func(a sdk.Action, segment recovery.Segment) (deferral, bool) {
 		for _, other := range others {
 			if refusal, ok := errors.AsType[*recovery.Refusal](other.allow(a.Kind, a.Segment, a.Fingerprint)); ok {
-				return deferral{a.Segment, finding.OtherPolicyKeeps, other.Policy, fmt.Sprintf("kept by %s: %s", other.keeper(), refusal.Explanation)}, true
+				d := deferral{segment: a.Segment, code: finding.OtherPolicyKeeps, policy: other.Policy}
+				d.explanation = fmt.Sprintf("kept by %s: %s", other.keeper(), refusal.Explanation)
+				if other.Rule.Unsaved != task.Unsaved {
+					d.unsavedOf = other.Instance
+				}
+				return d, true
 			}
 		}
 		if policy, limit := removed.limitReached(task, a.Kind, segment); limit != "" {
-			return deferral{a.Segment, finding.LimitReached, policy, limit}, true
+			return deferral{segment: a.Segment, code: finding.LimitReached, policy: policy, explanation: limit}, true
 		}
 		why := removed.otherLogCopy(snap.Info(a.Segment).LogCopy)
-		return deferral{a.Segment, finding.LimitReached, "", why}, why != ""
+		return deferral{segment: a.Segment, code: finding.LimitReached, explanation: why}, why != ""
 	}
 
 	isOrdered := slices.ContainsFunc(snap.Inventories, func(inv recovery.Inventory) bool { return inv.Ordered })
@@ -146,7 +155,7 @@ func findDeferrals(task Task, proposal Proposal, removed Tally) []deferral {
 		case isOrdered && a.Kind == sdk.KindDelete && len(deferrals) > 0:
 			first := deferrals[0]
 			explanation := fmt.Sprintf("segments are deleted oldest first, and policy %s keeps %s", first.policy, first.segment)
-			deferrals = append(deferrals, deferral{a.Segment, first.code, first.policy, explanation})
+			deferrals = append(deferrals, deferral{segment: a.Segment, code: first.code, policy: first.policy, explanation: explanation})
 		default:
 			removed.Count(segment)
 		}
@@ -274,6 +283,16 @@ func deferralFindings(task Task, deferrals []deferral) []finding.Finding {
 			f = f.WithMeasurement(float64(len(group)), finding.Count)
 		}
 		findings = append(findings, f.About(first.policy))
+		if first.unsavedOf != "" {
+			findings = append(findings, SettingsDiffer(task.Target, first.unsavedOf, `its other value of "unsaved" keeps `+count))
+		}
 	}
 	return findings
+}
+
+// SettingsDiffer returns the warning that the settings of another target with the same log let that log grow.
+func SettingsDiffer(target mq.Target, instance, effect string) finding.Finding {
+	f := finding.ForTarget(target.Name, finding.ConfigDiffers, "%s has the same log, and %s", instance, effect)
+	return f.About(instance).WithRemedy("Compare `mqhk policy show --target %s` with `mqhk policy show --target %s`, "+
+		"and let the same policies and target blocks cover both.", target.Name, instance)
 }

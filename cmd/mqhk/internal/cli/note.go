@@ -119,11 +119,11 @@ func (a *app) noteKindCommand(kind ledger.NoteKind, short, long string) *cobra.C
 			if err := a.printNotes("noted", added, remarks...); err != nil {
 				return err
 			}
-			if added.Unreached != "" {
-				return cliutil.Failed(fmt.Errorf("note %d is recorded, but may protect nothing: %s", added.Notes[0].ID, added.Unreached))
-			}
 			if added.Unprotected != "" {
 				return cliutil.Failed(fmt.Errorf("note %d is recorded, but cannot protect the log: %s", added.Notes[0].ID, added.Unprotected))
+			}
+			if added.Unreached != "" {
+				return cliutil.Failed(fmt.Errorf("note %d is recorded, but may protect nothing: %s", added.Notes[0].ID, added.Unreached))
 			}
 			return nil
 		},
