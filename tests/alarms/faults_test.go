@@ -158,7 +158,7 @@ var platforms = map[mq.Platform]platform{
 	mq.ZOS: {
 		create: `sim init QSG1 --platform zos --members QM01,QM02 --backup-member QMBK --active-logs 30 --log-size 256KiB --structure-size 4MiB --smds-primary 4MiB --no-sync --configure
 			sim mqsc QM01 "DEFINE QLOCAL(SHARED) QSGDISP(SHARED) CFSTRUCT(APP1)" "DEFINE QLOCAL(PRIVATE)" "ALTER CFSTRUCT(APP1) RECAUTO(NO)"
-			sim put QM01 SHARED --size 100KiB; sim mqsc QMBK "BACKUP CFSTRUCT(*)"; sim advance 30m; note pageset-backup QSG1`,
+			sim put QM01 SHARED --size 100KiB; sim mqsc QMBK "BACKUP CFSTRUCT(*)"; sim advance 30m; run --fail-on never; note pageset-backup QSG1`,
 		cron: "0 * * * *", period: time.Hour,
 		incidents: []incident{
 			{name: "offload hangs", want: "critical log-full QM01", remedy: "disk-full.md#the-active-logs-are-full", // 54 of 60 active logs

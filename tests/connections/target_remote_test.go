@@ -193,7 +193,7 @@ func TestTargetCommandsOnRemoteZOS(t *testing.T) {
 	s.checkRecording()
 	s.checkAnonymised("localhost", "QSG1", server.Password)
 	s.selftest(0, "QSG1", "QM01", "APP1", server.Password)
-	s.match(s.run(0, "note", "pageset-backup", "QSG1"), `noted: .*QM02`)
+	s.match(s.run(1, "note", "pageset-backup", "QSG1"), `noted: .*QM02`)
 	s.match(s.run(0, discover...), `^# QSG1 was skipped: already configured.*\n$`)
 
 	// Without z/OSMF, one check fails, and those of mqweb still run.

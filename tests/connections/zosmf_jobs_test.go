@@ -74,7 +74,7 @@ func newJobSiteWithBSDS(t *testing.T, policy string, members, unneeded int, sett
 		must(t, e.Close(t.Context()))
 		s.sim("mqsc", "QMBK", "BACKUP CFSTRUCT(*)")
 		s.sim("advance", "65m")
-		harness.Run(t, s.args("note", "pageset-backup", "QSG1", "tape 1")...)
+		harness.RunNote(t, s.args("note", "pageset-backup", "QSG1", "tape 1")...)
 		s.run("run") // the first run is a dry run
 	})
 	login := s.startProxy(servetest.Start(t, estate, func(o *server.Options) { o.BackupDelay = time.Nanosecond }))

@@ -42,7 +42,7 @@ func TestArchiveLogsThroughZOSMF(t *testing.T) {
 		mqsc("QM01", "ARCHIVE LOG")
 	}
 	mqsc("QMBK", "BACKUP CFSTRUCT(*)")
-	harness.Run(t, through("sim", "note", "pageset-backup", "QSG1", "tape 1")...)
+	harness.RunNote(t, through("sim", "note", "pageset-backup", "QSG1", "tape 1")...)
 
 	run := func(connection, policy string, flags ...string) map[string]any {
 		args := through(connection, "run", "--policy", filepath.Join(dir, policy+".hcl"), "--format", "json")

@@ -331,7 +331,7 @@ func (h *installedHost) refusePasswords() {
 	}
 
 	h.write("password/mqhk.txt", mqPassword+"\nDELETE QLOCAL(ORDERS.IN)\n")
-	h.run(4, `must be one line`, "plan", "--target", "QM1")
+	h.run(4, `has 2 lines; keep only the value of mq_password`, "plan", "--target", "QM1")
 
 	site := h.read(h.dir + "/mqhk.d/site.hcl")
 	h.write("mqhk.d/site.hcl", regexp.MustCompile(`mq_(user|password) .*`).ReplaceAllString(site, ""))

@@ -182,7 +182,7 @@ func (n *zosNightsTest) fillDataSet() {
 // backUpPageSets records a page set backup with "mqhk note", as a backup job would.
 func (n *zosNightsTest) backUpPageSets() {
 	n.sim("mqsc", "QMBK", "ARCHIVE LOG") // takes a checkpoint, so that each backup is recorded with a different log position (RBA)
-	n.mqhk("note", "pageset-backup", "QSG1")
+	harness.RunNote(n.T, "--config", filepath.Join(n.dir, "mqhk.d"), "--state", filepath.Join(n.dir, "state"), "note", "pageset-backup", "QSG1")
 	n.withEstate(func(e *sim.Estate) error {
 		n.archivesAtBackup = append(n.archivesAtBackup, e.Group("QSG1").Status().Members[0].Archives)
 		return nil

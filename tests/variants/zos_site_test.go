@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/sim/engine"
 	"github.com/mqhk/mqhk/core/sim/zossim"
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 var zosKinds = []kind{
@@ -98,7 +99,7 @@ func (s zosSite) playNights(nights int, beforeApply func()) {
 		s.expectOnly(s.run("--apply"))
 		after := s.must(s.sim("mqsc", "QMBK", "DISPLAY CFSTATUS(APP1) TYPE(BACKUP)"))
 		s.expectDone("structure backups", after != before, "night %d has no backup", night)
-		s.expectDone("archive logs", noteErr == nil, "%v", noteErr)
+		s.expectDone("archive logs", noteErr == nil || night == 0 && harness.IsEarlyNote(noteErr.Error()), "%v", noteErr)
 	}
 	s.expectOK()
 	s.withEstate(func(e *sim.Estate) {

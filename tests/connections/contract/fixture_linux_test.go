@@ -32,6 +32,7 @@ import (
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/sshtest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 var mqhkRelay = relay.Relay{Run: func(args []string, stdin io.Reader, stdout, stderr io.Writer) int {
@@ -66,6 +67,10 @@ func newSystem(t *testing.T, s scenario) *system {
 		args := append(strings.Split(line, "|"), "--config", direct.ConfigPath, "--state", direct.StateDir)
 		if args[0] == "sim" {
 			args = append(args, "--estate", sys.path("estate"))
+		}
+		if args[0] == "note" {
+			harness.RunNote(t, args...)
+			continue
 		}
 		mqhk(t, args...)
 	}

@@ -21,7 +21,7 @@ type kind struct {
 
 func (s *site) directory() kind {
 	return kind{
-		settings:      "kind = \"directory\"\npath = \"../nas/vault\"\nsame_filesystem = true\ngrace_period = \"1m\"",
+		settings:      "kind = \"directory\"\npath = \"../nas/vault\"\nsame_filesystem = true\ngrace_period = \"60s\"",
 		isPruned:      true,
 		foreignAdvice: `bucket|"endpoint"|"prefix"`,
 		empty:         func() { s.check(os.RemoveAll(s.path("nas/vault"))) },
@@ -70,7 +70,7 @@ func (s *site) bucket(server *s3test.Server) kind {
 		return func() { server.SetFault(s3test.Fault{}) }
 	}
 	return kind{
-		settings: fmt.Sprintf("kind = \"s3\"\nendpoint = %q\nbucket = %q\nallow_http = true\nencryption = \"none\"\ngrace_period = \"1m\"\n"+
+		settings: fmt.Sprintf("kind = \"s3\"\nendpoint = %q\nbucket = %q\nallow_http = true\nencryption = \"none\"\ngrace_period = \"60s\"\n"+
 			"access_key = file(\"access\")\nsecret_key = file(\"secret\")", server.Endpoint, s3test.Bucket),
 		isPruned:      true,
 		foreignAdvice: `(?i)\bmount|\b0700\b|mkdir|"path" in`,

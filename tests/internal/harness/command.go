@@ -89,6 +89,21 @@ func Run(t *testing.T, args ...string) string {
 	return stdout.String()
 }
 
+// IsEarlyNote reports whether a command has failed only because it has recorded a hold or note before
+// the first run on its target.
+func IsEarlyNote(stderr string) bool {
+	return strings.Contains(stderr, "is recorded, but may protect nothing")
+}
+
+// RunNote is like [Run] for a hold or note that may come before the first run.
+func RunNote(t *testing.T, args ...string) {
+	t.Helper()
+	var stdout, stderr bytes.Buffer
+	if status := Execute(args, &stdout, &stderr); status != 0 && !IsEarlyNote(stderr.String()) {
+		t.Fatalf("mqhk %s: exit %d: %s", strings.Join(args, " "), status, stderr.String())
+	}
+}
+
 // PlanJSON runs "mqhk plan" and returns its JSON report without the "run" section, which
 // holds IDs and times that differ between runs.
 func PlanJSON(t *testing.T, args ...string) map[string]any {

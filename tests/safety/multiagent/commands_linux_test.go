@@ -88,7 +88,7 @@ func TestCommands(t *testing.T) {
 
 	const wrongHost = `REMOTE is on host "another-host.example"`
 	s.mqhk(one, "run --apply --target REMOTE --target QM0", false, wrongHost)
-	s.mqhk(one, "hold REMOTE --reason remote", true, database)
+	s.mqhk(one, "hold REMOTE --reason remote", false, "recorded in the ledger in "+database) // no host has run it yet
 
 	// Neither an unset variable nor a missing block leads to an SQLite ledger.
 	t.Setenv("MQHK_LEDGER_URL", "")

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/sim"
 	"github.com/mqhk/mqhk/core/sim/engine"
+	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
 // mainframe is z/OS, with a queue-sharing group and a stand-alone queue manager.
@@ -187,7 +188,7 @@ func (z mainframe) backUp(o *operator, t *target) {
 		o.must(o.sim(local, "mqsc", "QMBK", "BACKUP CFSTRUCT(*)"))
 		o.idle("1m")
 	}
-	if !o.mqhk(local, "note", "pageset-backup", t.name).ok() {
+	if r := o.mqhk(local, "note", "pageset-backup", t.name); !r.ok() && !harness.IsEarlyNote(r.stderr) {
 		return
 	}
 	ctx := context.Background()
