@@ -237,7 +237,7 @@ func (s *Service) Eligible(ctx context.Context, selection Selection, segment str
 		if suspensions := sess.suspensions(ctx, policies.Policy{}, instance.Target); len(suspensions) > 0 {
 			objection = errors.New(suspensions[0].Message)
 		} else if instance.IsLeftAlone {
-			objection = errors.New(instance.LeftAloneFinding(target).Message)
+			objection = errors.New(instance.LeftAloneFinding(target).Text(target.Name))
 		}
 	}
 	if sess.EstateDir(target) != "" { // an estate has its own clock

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"maps"
+	"os"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/ledger"
@@ -100,7 +101,20 @@ func (s *Session) unknownNameFindings(ctx context.Context) []finding.Finding {
 	isSelected := func(n policies.UnknownName) bool {
 		return slices.ContainsFunc(s.wholeSession().Policies, func(p policies.Policy) bool { return isNameOf(n, p) })
 	}
-	return findingsOfNames(s.unknownNames(ctx, isSelected))
+	names := slices.DeleteFunc(s.unknownNames(ctx, isSelected), func(n policies.UnknownName) bool { return !n.StopsRemoval() && s.hasLost(ctx, n) })
+	return findingsOfNames(names)
+}
+
+// hasLost reports whether a name is that of a target which has left the configuration of this host. The
+// status reports that target itself.
+func (s *Session) hasLost(ctx context.Context, n policies.UnknownName) bool {
+	name, isExact := n.ExactName()
+	if _, isConfigured := s.Config.Target(name); isConfigured || !isExact || s.state.Ledger == nil {
+		return false
+	}
+	watch, _ := s.state.Ledger.Watch(ctx, name)
+	host, _ := os.Hostname() // as in the ledger, even if that is empty
+	return watch.Managed && watch.Retired == nil && (watch.Host == host || !s.state.Ledger.IsShared())
 }
 
 // warnUnknownTargets logs the unknown names in "targets", because no report of a run shows them.

@@ -1,4 +1,4 @@
-package plaintext
+package plaintext_test
 
 // Importing testrun gives rapid, the property testing library, a fixed random seed, so
 // that the tests of this package generate the same inputs in every run.
