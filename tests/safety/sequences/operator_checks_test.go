@@ -80,6 +80,8 @@ func (o *operator) noteFault(t *target) {
 // fault returns something about a target that deserves a warning, or "".
 func (o *operator) fault(t *target) string {
 	switch {
+	case o.excludesLostTarget():
+		return "the policy excludes a name that no target has"
 	case len(o.policiesOf(t)) == 0:
 		return "no policy covers it"
 	case !o.canRun() || o.damage["policy"] != intact || o.damage["strict"] != intact:

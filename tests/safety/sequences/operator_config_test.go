@@ -115,6 +115,11 @@ func (o *operator) isConfigured(t *target) bool {
 	return o.damage[t.file] == intact
 }
 
+// excludesLostTarget reports whether "exclude" has an unknown name, as it would after a renaming.
+func (o *operator) excludesLostTarget() bool {
+	return slices.ContainsFunc(o.targets[:], func(t *target) bool { return t.name == o.nightly.exclude && o.damage[t.file] != intact && !t.retired })
+}
+
 // canRun reports whether mqhk has no excuse for refusing the configuration.
 func (o *operator) canRun() bool {
 	isInvalid := slices.Contains(slices.Collect(maps.Values(o.damage)), invalid)
