@@ -118,7 +118,7 @@ const (
 )
 
 func TestMain(m *testing.M) {
-	roles := map[string]func(*Ledger) error{"work": childWork, "claim": childClaim, "migrate": nil}
+	roles := map[string]func(*Ledger) error{"work": childWork, "claim": childClaim, "lock": childLock, "migrate": nil}
 	runRole, ok := roles[os.Getenv(childRoleEnv)]
 	if !ok {
 		os.Exit(m.Run())
@@ -204,6 +204,24 @@ func childClaim(l *Ledger) error {
 	return input.Err()
 }
 
+// childLock begins a transaction, prints a line, and waits for the end of its input. Before it
+// prints, it closes a second connection, which must not end the lock of the first.
+func childLock(l *Ledger) error {
+	ctx := context.Background()
+	second, err := OpenReadOnly(ctx, os.Getenv(childDirEnv), Options{})
+	if err != nil {
+		return err
+	}
+	return l.update(ctx, "locking", func(*writeTx) error {
+		if err := second.Close(); err != nil {
+			return err
+		}
+		fmt.Println("locked")
+		_, err := io.Copy(io.Discard, os.Stdin)
+		return err
+	})
+}
+
 // child is a running child process.
 type child struct {
 	cmd *exec.Cmd
@@ -212,7 +230,7 @@ type child struct {
 }
 
 // startChild starts a child process on the ledger in dir. role is "work" for childWork,
-// "claim" for childClaim or "migrate" for pauseMigration.
+// "claim" for childClaim, "lock" for childLock or "migrate" for pauseMigration.
 func startChild(t *testing.T, role, dir string) *child {
 	t.Helper()
 	cmd := exec.Command(os.Args[0])

@@ -11,6 +11,9 @@ import (
 // Name is the database/sql driver used on this platform.
 const Name = "sqlite"
 
+// vfsName is empty for SQLite's own access to files.
+const vfsName = ""
+
 // JournalMode selects SQLite's write-ahead log (WAL), which allows reads while one
 // process writes.
 const JournalMode = "WAL"

@@ -15,9 +15,7 @@ const Name = "sqlite3"
 
 // JournalMode selects SQLite's rollback journal instead of its write-ahead log (WAL).
 // This driver has no shared memory on AIX, so only one process at a time could use WAL
-// mode. With a rollback journal, readers and the writer block each other. The lock is a
-// file next to the database (build tag sqlite3_dotlk); the next process removes a stale
-// lock file.
+// mode. With a rollback journal, readers and the writer block each other; see [lockingVFS].
 const JournalMode = "DELETE"
 
 // ResultCode returns the extended SQLite result code in err (sqlite.org/rescode.html), or

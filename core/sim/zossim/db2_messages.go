@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io/fs"
 	"net/url"
-	"path/filepath"
 	"slices"
 
 	"github.com/mqhk/mqhk/core/sizing"
@@ -68,9 +67,9 @@ type db2Session struct {
 // lock; the estate's lock keeps writers out.
 func (g *Group) openDB2() (*db2Session, error) {
 	path, _ := fsys.Path(g.disk, db2File)
-	options := "mode=ro&immutable=1"
+	parameters := url.Values{"mode": {"ro"}, "immutable": {"1"}}
 	if g.resumed {
-		options = "mode=rw&_pragma=foreign_keys(1)"
+		parameters = url.Values{"mode": {"rw"}, "_pragma": {"foreign_keys(1)"}}
 		if !g.fileExists(db2File) {
 			if err := fsys.Replace(g.disk, db2File, nil); err != nil { // with the mode of the other files
 				return nil, err
@@ -79,8 +78,7 @@ func (g *Group) openDB2() (*db2Session, error) {
 	} else if g.fileExists(db2Journal) {
 		return nil, errors.New("the Db2 tables need recovery after a power failure; start a member first")
 	}
-	location := url.URL{Scheme: "file", OmitHost: true, Path: filepath.ToSlash(path), RawQuery: options}
-	db, err := sql.Open(sqlitedriver.Name, location.String())
+	db, err := sqlitedriver.Open(path, parameters)
 	if err != nil {
 		return nil, err
 	}
@@ -158,11 +156,12 @@ func (g *Group) moveToDB2(q *queue, msg *message) error {
 			return err
 		}
 		for i, segment := range slices.Collect(slices.Chunk(msg.Body, sizing.DB2SegmentSize)) {
-			_, err := tx.Exec(`INSERT INTO "CSQ.ADMIN_B_MESSAGES" (LEID, QSGNAME, SEGMENTNUM, STRUCNUM, LHNUMBER, BASEPART, PERSISTENT, MSG_STAMP)
-				VALUES (?, ?, ?, ?, ?, printf('%04X', ?), ?, ?)`,
-				msg.leid(), g.Spec.Name, i+1, q.structure.Number, q.ListHeader, msg.basePart(), persistent, fmt.Sprintf("%016X", msg.stamp()))
+			var rowID int64 // the driver of AIX resets last_insert_rowid() before each statement
+			err := tx.QueryRow(`INSERT INTO "CSQ.ADMIN_B_MESSAGES" (LEID, QSGNAME, SEGMENTNUM, STRUCNUM, LHNUMBER, BASEPART, PERSISTENT, MSG_STAMP)
+				VALUES (?, ?, ?, ?, ?, printf('%04X', ?), ?, ?) RETURNING MROWID`,
+				msg.leid(), g.Spec.Name, i+1, q.structure.Number, q.ListHeader, msg.basePart(), persistent, fmt.Sprintf("%016X", msg.stamp())).Scan(&rowID)
 			if err == nil {
-				_, err = tx.Exec(fmt.Sprintf(`INSERT OR REPLACE INTO %q VALUES (last_insert_rowid(), ?)`, auxTable(msg.basePart())), segment)
+				_, err = tx.Exec(fmt.Sprintf(`INSERT OR REPLACE INTO %q VALUES (?, ?)`, auxTable(msg.basePart())), rowID, segment)
 			}
 			if err != nil {
 				return err

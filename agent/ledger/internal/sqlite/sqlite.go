@@ -236,7 +236,7 @@ func connectReadOnly(ctx context.Context, path string, options Options) (ReadOnl
 }
 
 func connect(path string, options Options) (*sql.DB, error) {
-	db, err := sql.Open(sqlitedriver.Name, dataSourceName(path, options))
+	db, err := sqlitedriver.Open(path, connectionParameters(options))
 	if err != nil {
 		return nil, err
 	}
@@ -245,15 +245,14 @@ func connect(path string, options Options) (*sql.DB, error) {
 	return db, nil
 }
 
-// dataSourceName returns the URI of the database, in a form that both drivers of
-// package sqlitedriver accept.
+// connectionParameters returns the parameters for [sqlitedriver.Open].
 //
 // synchronous=FULL makes commits durable. Immediate transactions take the write lock at
 // BEGIN, where SQLite can still wait for it (sqlite.org/isolation.html). Readers also use
 // mode=rw, because mode=ro leaves the WAL files behind on close
 // (sqlite.org/wal.html#readonly). SQLite still opens a write-protected file, for reading
 // only.
-func dataSourceName(path string, options Options) string {
+func connectionParameters(options Options) url.Values {
 	timeout := cmp.Or(options.BusyTimeout, defaultBusyTimeout)
 	query := url.Values{"mode": {"rw"}, "_txlock": {"immediate"}}
 	query.Add("_pragma", "busy_timeout("+strconv.FormatInt(timeout.Milliseconds(), 10)+")")
@@ -269,8 +268,7 @@ func dataSourceName(path string, options Options) string {
 	if options.immutable {
 		query.Set("immutable", "1")
 	}
-	location := url.URL{Scheme: "file", OmitHost: true, Path: filepath.ToSlash(path), RawQuery: query.Encode()}
-	return location.String()
+	return query
 }
 
 // CheckIntegrity runs SQLite's integrity check. It returns a description of the corruption,
