@@ -299,12 +299,9 @@ func (p Policy) AllTasks() []Task {
 }
 
 // Objection returns why p keeps an agent from applying a task of another policy on a target now,
-// or "". A change freeze is meant for the target, and the copies in a store are shared, so
-// neither may depend on which policy runs. prune is nil for a task of a plugin.
+// or "". A change freeze is meant for the target, so it must not depend on which policy runs.
+// prune is nil for a task of a plugin.
 func (p Policy) Objection(applied Task, prune *StoreTask, target mq.Target, now time.Time) string {
-	if prune != nil && p.KeepsCopies(target, prune.Store) {
-		return "policy " + p.Name + " keeps all copies"
-	}
 	for _, task := range p.Tasks {
 		settings := p.ScheduleOf(task)
 		isSameWork := task.Program() == applied.Program() || prune != nil && task.UsesStrategy()

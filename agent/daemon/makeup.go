@@ -115,7 +115,7 @@ func (d *Daemon) makeUpDeadline(r ScheduledRun, m record.MakeUp) time.Time {
 }
 
 // mayMakeUp reports whether the configuration lets a make-up run start now.
-func (d *Daemon) mayMakeUp(r ScheduledRun, m record.MakeUp) bool {
+func (d *Daemon) mayMakeUp(ctx context.Context, r ScheduledRun, m record.MakeUp) bool {
 	now := d.Clock.Now()
 	task := r.Task
 	isOpen := !now.Before(m.From) && now.Before(d.makeUpDeadline(r, m))
@@ -123,7 +123,7 @@ func (d *Daemon) mayMakeUp(r ScheduledRun, m record.MakeUp) bool {
 		return false
 	}
 	loaded := d.loaded.Load()
-	return loaded.checkDeletions(*task) == nil && loaded.Objection(task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now) == ""
+	return loaded.checkDeletions(*task) == nil && loaded.Objection(ctx, task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now) == ""
 }
 
 // lastApply returns the last apply of r's task, which may be a manual one. An abandoned one has no result.
@@ -154,7 +154,7 @@ func (d *Daemon) makeUp(ctx context.Context, r ScheduledRun, m record.MakeUp, re
 		switch {
 		case ok && !needsMakeUp(last): // for example, an operator has done the work
 			return d.replaceMakeUp(ctx, r, m, record.MakeUp{})
-		case !ok || !getsFurther(recheck, last) || !d.mayMakeUp(r, m):
+		case !ok || !getsFurther(recheck, last) || !d.mayMakeUp(ctx, r, m):
 			return nil
 		}
 		if isFirst {

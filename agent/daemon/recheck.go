@@ -158,7 +158,7 @@ func (d *Daemon) followUpTarget(ctx context.Context, r ScheduledRun, group follo
 			continue
 		}
 		since, hasProblem := problems[task.Name]
-		if d.mayMakeUp(r, state.MakeUp) && state.MakeUp.From.After(since) {
+		if d.mayMakeUp(ctx, r, state.MakeUp) && state.MakeUp.From.After(since) {
 			since = state.MakeUp.From
 		} else if !hasProblem {
 			continue
@@ -198,7 +198,7 @@ func (d *Daemon) followUpTask(ctx context.Context, r ScheduledRun, isDue func(re
 	recheck.Kind = Recheck
 	recheck.Trigger = "a dry run to check whether a problem has ended"
 	res := d.attemptOnce(ctx, recheck)
-	if res.err == nil && d.mayMakeUp(r, claimed.MakeUp) {
+	if res.err == nil && d.mayMakeUp(ctx, r, claimed.MakeUp) {
 		res.err = d.makeUp(ctx, r, claimed.MakeUp, res.rec.Targets[0])
 	}
 	err = d.updateFollowUp(ctx, r, func(state *record.FollowUp) {

@@ -158,7 +158,7 @@ func TestTaskInterruptedBeforeStart(t *testing.T) {
 	if isFirst, err := r.isFirstRun(ctx, r.jobs()[0]); !isFirst && err == nil {
 		t.Error("a failed query counts as an earlier run")
 	}
-	got := r.finish(ctx, r.runJob(ctx, r.newResult(r.jobs()[0]), &targetState{})).record
+	got := r.finish(ctx, r.runJob(ctx, r.newResult(ctx, r.jobs()[0]), &targetState{})).record
 	if strings.Contains(got.Error, got.Name) || !got.IsUnstarted() {
 		t.Errorf("got the error %q, cut short by %q", got.Error, got.CutShortBy)
 	}

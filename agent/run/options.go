@@ -52,7 +52,7 @@ type Config struct {
 	// Editor writes the instructions for the edits that the run advises.
 	Editor editor.Editor
 	// Prunes returns the value of record.Target.Prunes for a task. It may be nil.
-	Prunes func(policies.Policy, policies.Task, mq.Target) bool
+	Prunes func(context.Context, policies.Policy, policies.Task, mq.Target) bool
 	// CheckConfig returns an error if these values may no longer match the configuration
 	// files. All actions are then blocked. It may be nil.
 	CheckConfig func() error

@@ -85,7 +85,7 @@ func (r *runner) stoppedResult(ctx context.Context, j job, end time.Time) result
 	if j.pluginErr != nil {
 		return r.failedResult(ctx, j, j.pluginErr)
 	}
-	res := result{job: j, record: r.newTargetRecord(j)}
+	res := result{job: j, record: r.newTargetRecord(ctx, j)}
 	res.record.ReportsRecovery = res.record.ReportsOnRecovery() // before NoLog hides that
 	res.record.NoLog = true
 	res.record.Findings = []finding.Finding{plannedStopFinding(j.target, end)}

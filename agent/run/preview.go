@@ -86,7 +86,7 @@ func (r *runner) withPreview(ctx context.Context, res result, followsMove bool, 
 	if followsMove && len(plan.snapshot.Inventories) == 0 && mayRemoveByOptIn(res.job) {
 		snap, err := snapshot.Take(ctx, cache.View(), res.job.target, res.job.retention()) // from the plugin's responses
 		if err != nil {
-			res = r.newResult(res.job)
+			res = r.newResult(ctx, res.job)
 			res.end(ctx, err)
 			return res
 		}

@@ -53,7 +53,7 @@ func (r *runner) unknownStores(ctx context.Context, target string) []string {
 }
 
 // newTargetRecord returns the record of a job that has not been planned yet.
-func (r *runner) newTargetRecord(j job) record.Target {
+func (r *runner) newTargetRecord(ctx context.Context, j job) record.Target {
 	rec := record.Target{
 		Name: j.target.Name, Platform: string(j.target.Platform),
 		Policy: j.policy.Name, PolicyDigest: policies.Digest(j.policy), Task: j.task.Name, Mode: j.recordedMode(),
@@ -64,7 +64,7 @@ func (r *runner) newTargetRecord(j job) record.Target {
 		Findings: []finding.Finding{}, Unanswered: []string{},
 	}
 	rec.Script, _ = j.task.Script()
-	rec.Prunes = (!r.isApply() || j.saved != nil) && r.Prunes != nil && r.Prunes(j.policy, j.task, j.target)
+	rec.Prunes = (!r.isApply() || j.saved != nil) && r.Prunes != nil && r.Prunes(ctx, j.policy, j.task, j.target)
 	rec.ScriptSHA256 = j.request.Program.SHA256
 	if r.isRecorded {
 		rec.SettingsDigest = policies.SettingsDigest(j.task)

@@ -47,11 +47,11 @@ type result struct {
 }
 
 // newResult returns the result of a job that has not started.
-func (r *runner) newResult(j job) result {
+func (r *runner) newResult(ctx context.Context, j job) result {
 	commands := func(a sdk.Action, isUnsaved bool) ([]sdk.Command, error) {
 		return j.driver().Commands(a, isUnsaved, r.Stores[a.Store])
 	}
-	facts := account.Task{Unplanned: r.newTargetRecord(j), IsApply: r.isApply(), Migrates: j.traits().Migrates, Commands: commands}
+	facts := account.Task{Unplanned: r.newTargetRecord(ctx, j), IsApply: r.isApply(), Migrates: j.traits().Migrates, Commands: commands}
 	return result{job: j, facts: facts}
 }
 
@@ -120,7 +120,7 @@ func (r *runner) finish(ctx context.Context, res result) result {
 
 // failedResult returns the finished result of a job that could not be planned.
 func (r *runner) failedResult(ctx context.Context, j job, err error) result {
-	res := r.newResult(j)
+	res := r.newResult(ctx, j)
 	res.end(ctx, err)
 	res.record = account.Build(res.facts)
 	return res

@@ -140,7 +140,7 @@ func (r *runner) adviceRequest(ctx context.Context, j job, p proposal, checked g
 		IsTranscript: slices.Contains(r.Transcripts, j.target.Name),
 	}
 	if j.mayApply() { // otherwise no apply could show that the store has been repaired
-		request.CopyFailure = r.earlier.CopyFailure(ctx, r.newTargetRecord(j))
+		request.CopyFailure = r.earlier.CopyFailure(ctx, r.newTargetRecord(ctx, j))
 	}
 	if len(r.Constraints(j.target)) > 0 { // the site relies on another policy
 		request.ModeEdit = finding.Set("mode", string(policies.Apply)).Temporary("When the disk has room again")

@@ -186,7 +186,7 @@ func (r *runner) beginRun(ctx context.Context, rec *record.Record, jobs []job) e
 		}
 	}
 	for _, j := range jobs {
-		rec.Targets = append(rec.Targets, r.newTargetRecord(j))
+		rec.Targets = append(rec.Targets, r.newTargetRecord(ctx, j))
 	}
 	return r.Ledger.BeginRun(ctx, *rec)
 }

@@ -251,7 +251,7 @@ func (r *runner) planJobs(ctx context.Context, jobs []job, shared *targetState, 
 		}
 		forEachParallel(limit, groups, func(group []int) {
 			for _, i := range group {
-				results[i] = r.runJob(ctx, r.newResult(jobs[i]), shared)
+				results[i] = r.runJob(ctx, r.newResult(ctx, jobs[i]), shared)
 			}
 		})
 	}
@@ -320,7 +320,7 @@ func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetSta
 	for _, j := range jobs {
 		switch {
 		case j.isUrgent():
-			res := r.applyJob(ctx, r.newResult(j), shared)
+			res := r.applyJob(ctx, r.newResult(ctx, j), shared)
 			res.released = r.releaseEarly(ctx, j, account.Build(res.facts))
 			results = append(results, res)
 		case j.guarded().IsOnlyForFiles():
@@ -330,7 +330,7 @@ func (r *runner) applyInOrder(ctx context.Context, jobs []job, shared *targetSta
 		}
 	}
 	for _, j := range slices.Concat(forLog, forFiles) {
-		results = append(results, r.applyJob(ctx, r.newResult(j), shared))
+		results = append(results, r.applyJob(ctx, r.newResult(ctx, j), shared))
 	}
 	return results
 }

@@ -202,7 +202,7 @@ func (r *runner) isFirstRun(ctx context.Context, j job) (bool, error) {
 		return true, nil
 	}
 	if j.mayRunProposals() {
-		return r.earlier.IsNewScript(ctx, r.newTargetRecord(j))
+		return r.earlier.IsNewScript(ctx, r.newTargetRecord(ctx, j))
 	}
 	// A run of one plugin must not count as the dry run of another that is due at the same time.
 	// Where nothing is deleted without an opt-in, it may, so that backups start at once.

@@ -295,8 +295,14 @@ func (s *Session) windowTasks(target mq.Target) []run.WindowTask {
 	return list
 }
 
-// Objection returns the first [policies.Policy.Objection] of the other policies, or "".
-func (s *Session) Objection(policy string, task policies.Task, prune *policies.StoreTask, target mq.Target, now time.Time) string {
+// Objection returns why another policy keeps an agent from applying a task now, or "". That policy has
+// a blackout or, if the task is a prune, keeps all copies.
+func (s *Session) Objection(ctx context.Context, policy string, task policies.Task, prune *policies.StoreTask, target mq.Target, now time.Time) string {
+	if prune != nil {
+		if keeper := s.policyKeepingCopies(ctx, target, prune.Store); keeper != "" {
+			return "policy " + keeper + " keeps all copies"
+		}
+	}
 	for _, other := range s.knownPolicies() {
 		if why := other.Objection(task, prune, target, now); why != "" && other.Name != policy {
 			return why

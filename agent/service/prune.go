@@ -148,11 +148,14 @@ func (s *Session) configuredPrunes(policy policies.Policy, target mq.Target) []p
 	return tasks
 }
 
-// policyKeepingCopies returns the name of a policy that forbids to prune a target's copies, or "".
-func (s *Session) policyKeepingCopies(target mq.Target, storeName string) string {
-	for _, policy := range s.knownPolicies() {
-		if policy.KeepsCopies(target, storeName) {
-			return policy.Name
+// policyKeepingCopies returns the name of a policy that forbids to prune a target's copies, or "". The
+// other instances of its queue manager have the same copies, so their policies count too.
+func (s *Session) policyKeepingCopies(ctx context.Context, target mq.Target, storeName string) string {
+	for _, instance := range s.withPeers(ctx, target) {
+		for _, policy := range s.knownPolicies() {
+			if policy.KeepsCopies(instance, storeName) {
+				return policy.Name
+			}
 		}
 	}
 	return ""
@@ -160,10 +163,10 @@ func (s *Session) policyKeepingCopies(target mq.Target, storeName string) string
 
 // announcesPrune implements [run.Config.Prunes]. A task in mode plan counts, because its dry runs
 // show what the policy would do in mode apply.
-func (s *Session) announcesPrune(policy policies.Policy, task policies.Task, target mq.Target) bool {
+func (s *Session) announcesPrune(ctx context.Context, policy policies.Policy, task policies.Task, target mq.Target) bool {
 	isTrial := policy.ModeOf(task) != policies.Apply
 	return task.UsesStrategy() && slices.ContainsFunc(s.configuredPrunes(policy, target), func(t policies.StoreTask) bool {
-		return (isTrial || t.Schedule.Mode == policies.Apply) && s.policyKeepingCopies(target, t.Store) == ""
+		return (isTrial || t.Schedule.Mode == policies.Apply) && s.policyKeepingCopies(ctx, target, t.Store) == ""
 	})
 }
 
@@ -202,7 +205,7 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 		return
 	}
 	obstacle := cleanUp.obstacle()
-	if keeper := s.policyKeepingCopies(s.target, task.Store); keeper != "" {
+	if keeper := s.policyKeepingCopies(ctx, s.target, task.Store); keeper != "" {
 		obstacle = "policy " + keeper + " keeps all copies"
 	}
 	if obstacle != "" {
