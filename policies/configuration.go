@@ -87,7 +87,13 @@ func findFirst[T any](all []T, match func(T) bool) (T, bool) {
 
 // TargetsOf returns the targets that match the task's patterns.
 func (c *Configuration) TargetsOf(t Task) []Target {
-	return slices.DeleteFunc(slices.Clone(c.Targets), func(target Target) bool { return !t.Matches(target.Target) })
+	var matching []Target
+	for i := range c.Targets {
+		if t.Matches(c.Targets[i].Target) {
+			matching = append(matching, c.Targets[i])
+		}
+	}
+	return matching
 }
 
 // Find resolves --policy NAME|FILE arguments to policies with all their variants, without duplicates. An argument

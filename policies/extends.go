@@ -102,9 +102,12 @@ func (c *Configuration) checkBase(p Policy) (diags Diagnostics) {
 		diags.add(p.extendsAt, fmt.Sprintf("cannot extend %q", p.Extends),
 			"the policy at %s replaces the bundled one, and only a bundled policy can be extended; rename that policy, or copy its block", other.At)
 	}
+	if len(p.targets) == 0 {
+		return diags
+	}
 	for _, t := range p.Tasks {
 		excluded, found := findFirst(c.Targets, func(target Target) bool { return t.Selects(target.Target) && !target.Matches(p.targets) })
-		if found && len(p.targets) > 0 {
+		if found {
 			diags.add(t.args["targets"].value.at, "target outside the policy",
 				"this matches %s, which the policy's targets exclude; narrow or remove one of the two lists", excluded.Name)
 		}
