@@ -59,6 +59,17 @@ func TestLockFileOfRunningProcess(t *testing.T) {
 	}
 }
 
+// A ledger that was made on another platform has a write-ahead log, and opens on AIX too.
+func TestLedgerOfOtherPlatform(t *testing.T) {
+	dir := stateDir(t)
+	l := mustOpen(t, dir, Options{})
+	_, err := l.db.Exec("PRAGMA journal_mode = WAL")
+	must(t, err)
+	must(t, l.Close())
+	_, err = mustOpen(t, dir, Options{}).AddHold(t.Context(), Hold{Target: "ORDERS", Reason: "moved"})
+	must(t, err)
+}
+
 func writeLockFile(t *testing.T, dir, content string, age time.Duration) {
 	t.Helper()
 	path := filepath.Join(dir, FileName+".lock")

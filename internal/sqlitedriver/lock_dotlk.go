@@ -35,12 +35,13 @@ type lockingVFS struct{ vfs.VFSFilename }
 type driverFile interface {
 	vfs.FileHasMoved
 	vfs.FileLockState
+	vfs.FileSharedMemory // for a ledger from another platform, which has a write-ahead log
 	Fd() uintptr
 }
 
 func (v lockingVFS) OpenFilename(name *vfs.Filename, flags vfs.OpenFlag) (vfs.File, vfs.OpenFlag, error) {
 	file, flags, err := v.VFSFilename.OpenFilename(name, flags)
-	const writableDatabase = vfs.OPEN_MAIN_DB | vfs.OPEN_READWRITE // only a writer may take the kernel's lock
+	const writableDatabase = vfs.OPEN_MAIN_DB | vfs.OPEN_READWRITE // the kernel's lock needs write access
 	if err != nil || flags&writableDatabase != writableDatabase {
 		return file, flags, err
 	}
