@@ -295,12 +295,12 @@ func (s *Session) windowTasks(target mq.Target) []run.WindowTask {
 	return list
 }
 
-// Objection returns why another policy keeps an agent from applying a task now, or "". That policy has
-// a blackout or, if the task is a prune, keeps all copies.
+// Objection returns why an agent must not apply a task now, or "": another policy has a blackout, or the
+// task is a prune and all copies must stay.
 func (s *Session) Objection(ctx context.Context, policy string, task policies.Task, prune *policies.StoreTask, target mq.Target, now time.Time) string {
 	if prune != nil {
-		if keeper := s.policyKeepingCopies(ctx, target, prune.Store); keeper != "" {
-			return "policy " + keeper + " keeps all copies"
+		if why := s.whyAllCopiesStay(ctx, target, prune.Store); why != "" {
+			return why
 		}
 	}
 	for _, other := range s.knownPolicies() {

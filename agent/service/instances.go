@@ -3,6 +3,7 @@ package service
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -43,35 +44,45 @@ func (o otherTargets) Namesakes(own mq.Target) []string {
 	return names
 }
 
-// Instance counts a target that is not configured here only if it has a target block. Otherwise the
-// settings of a host that was removed long ago could never be changed.
 func (o otherTargets) Instance(name string, own mq.Target) (operation.Instance, bool) {
-	isConfigured := slices.ContainsFunc(o.targets.all, func(t mq.Target) bool { return t.Name == name })
-	hasBlock := slices.ContainsFunc(o.knownPolicies(), func(p policies.Policy) bool { return p.Target == name })
 	other := o.withWindows([]mq.Target{instanceNamed(name, own)})[0]
 	keepsAll := other.LacksWindow && !own.LacksWindow || len(o.retentionConstraints(other)) == 0 && len(o.retentionConstraints(own)) > 0
-	isDecidedHere := hasBlock || !o.isOnOtherHost(name) // another host may have a policy of its own
-	return operation.Instance{Target: other, IsLeftAlone: keepsAll && isDecidedHere}, isConfigured || hasBlock
+	isDecidedHere := o.hasTargetBlock(name) || !o.isOnOtherHost(name) // another host may have a policy of its own
+	return operation.Instance{Target: other, IsLeftAlone: keepsAll && isDecidedHere}, o.hasSettingsFor(name)
+}
+
+// hasSettingsFor counts an instance that is not configured here only if it has a target block. Otherwise
+// the settings of a host that was removed long ago could never be changed.
+func (s *Session) hasSettingsFor(name string) bool {
+	return slices.ContainsFunc(s.targets.all, func(t mq.Target) bool { return t.Name == name }) || s.hasTargetBlock(name)
+}
+
+func (s *Session) hasTargetBlock(name string) bool {
+	return slices.ContainsFunc(s.knownPolicies(), func(p policies.Policy) bool { return p.Target == name })
 }
 
 func instanceNamed(name string, own mq.Target) mq.Target {
 	return mq.Target{Name: name, Manager: own.ManagerName(), Platform: own.Platform}
 }
 
-// withPeers returns a target, followed by those that may have its log according to the stored watches.
+// storedPeers returns the other targets that may have the log of target, according to the stored watches.
 // Unlike [operation.Env.Instances], it asks no target, and includes a standby that has never been active.
-func (s *Session) withPeers(ctx context.Context, target mq.Target) []mq.Target {
-	all := []mq.Target{target}
+func (s *Session) storedPeers(ctx context.Context, target mq.Target) ([]mq.Target, error) {
 	if s.state.Ledger == nil {
-		return all
+		return nil, nil
 	}
-	watch, _ := s.state.Ledger.Watch(ctx, target.Name) // the check of the ledger reports an error
-	for name, peer := range watch.Peers {
+	watch, err := s.state.Ledger.Watch(context.WithoutCancel(ctx), target.Name) // a run that is cut short still reports
+	if err != nil {
+		return nil, err
+	}
+	var peers []mq.Target
+	for _, name := range slices.Sorted(maps.Keys(watch.Peers)) {
+		peer := watch.Peers[name]
 		if !peer.IsClone && (watch.Activity.QMID == "" || watch.Activity.QMID == peer.QMID) {
-			all = append(all, instanceNamed(name, target))
+			peers = append(peers, instanceNamed(name, target))
 		}
 	}
-	return all
+	return peers, nil
 }
 
 // isOnOtherHost reports whether a configured target is local to another host.

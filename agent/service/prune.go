@@ -148,14 +148,29 @@ func (s *Session) configuredPrunes(policy policies.Policy, target mq.Target) []p
 	return tasks
 }
 
-// policyKeepingCopies returns the name of a policy that forbids to prune a target's copies, or "". The
-// other instances of its queue manager have the same copies, so their policies count too.
-func (s *Session) policyKeepingCopies(ctx context.Context, target mq.Target, storeName string) string {
-	for _, instance := range s.withPeers(ctx, target) {
-		for _, policy := range s.knownPolicies() {
-			if policy.KeepsCopies(instance, storeName) {
-				return policy.Name
-			}
+// whyAllCopiesStay returns why no policy may prune a target's copies, or "". The other instances of its
+// queue manager have the same copies, so their policies count too.
+func (s *Session) whyAllCopiesStay(ctx context.Context, target mq.Target, storeName string) string {
+	if keeper := s.policyKeepingCopies(target, storeName); keeper != "" {
+		return "policy " + keeper + " keeps all copies"
+	}
+	peers, err := s.storedPeers(ctx, target)
+	if err != nil {
+		return "the other instances are unknown: " + err.Error()
+	}
+	for _, peer := range peers {
+		if keeper := s.policyKeepingCopies(peer, storeName); keeper != "" && s.hasSettingsFor(peer.Name) {
+			return "policy " + keeper + " keeps all copies of the other instance " + peer.Name
+		}
+	}
+	return ""
+}
+
+// policyKeepingCopies returns the name of a policy that forbids to prune a target's copies, or "".
+func (s *Session) policyKeepingCopies(target mq.Target, storeName string) string {
+	for _, policy := range s.knownPolicies() {
+		if policy.KeepsCopies(target, storeName) {
+			return policy.Name
 		}
 	}
 	return ""
@@ -166,7 +181,7 @@ func (s *Session) policyKeepingCopies(ctx context.Context, target mq.Target, sto
 func (s *Session) announcesPrune(ctx context.Context, policy policies.Policy, task policies.Task, target mq.Target) bool {
 	isTrial := policy.ModeOf(task) != policies.Apply
 	return task.UsesStrategy() && slices.ContainsFunc(s.configuredPrunes(policy, target), func(t policies.StoreTask) bool {
-		return (isTrial || t.Schedule.Mode == policies.Apply) && s.policyKeepingCopies(ctx, target, t.Store) == ""
+		return (isTrial || t.Schedule.Mode == policies.Apply) && s.whyAllCopiesStay(ctx, target, t.Store) == ""
 	})
 }
 
@@ -205,8 +220,8 @@ func (s *Session) pruneAfterCleanUp(ctx context.Context, rec *record.Record, pol
 		return
 	}
 	obstacle := cleanUp.obstacle()
-	if keeper := s.policyKeepingCopies(ctx, s.target, task.Store); keeper != "" {
-		obstacle = "policy " + keeper + " keeps all copies"
+	if why := s.whyAllCopiesStay(ctx, s.target, task.Store); why != "" {
+		obstacle = why
 	}
 	if obstacle != "" {
 		if hasWork() {

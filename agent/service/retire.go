@@ -81,7 +81,7 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 	default:
 		result.Copies, err = prune.Retire(ctx, options)
 		result.HasScheduledPrune = !slices.ContainsFunc(result.Copies, func(d prune.Decision) bool {
-			return !d.DeleteAfter.IsZero() && !sess.hasScheduledPrune(d.Copy.Store, result.Target)
+			return !d.DeleteAfter.IsZero() && !sess.hasScheduledPrune(ctx, d.Copy.Store, result.Target)
 		})
 	}
 	if err == nil && r.Apply && !r.Undo { // no command could clear them any more
@@ -92,11 +92,10 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 
 // hasScheduledPrune reports whether a policy prunes a store once the retired target has left the
 // configuration. It does so only as part of the prune of another target.
-func (s *Session) hasScheduledPrune(storeName, retired string) bool {
+func (s *Session) hasScheduledPrune(ctx context.Context, storeName, retired string) bool {
 	for _, t := range s.Config.Targets {
 		prunes := func(p policies.Policy) bool { return p.Prunes(t.Target, storeName) }
-		keeps := func(p policies.Policy) bool { return p.KeepsCopies(t.Target, "") }
-		if t.Name != retired && slices.ContainsFunc(s.Config.Policies, prunes) && !slices.ContainsFunc(s.Config.Policies, keeps) {
+		if t.Name != retired && slices.ContainsFunc(s.Config.Policies, prunes) && s.whyAllCopiesStay(ctx, t.Target, "") == "" {
 			return true
 		}
 	}

@@ -198,7 +198,11 @@ func (s *Session) readsSegmentsIn(ctx context.Context, target mq.Target, name st
 	reads := func(t mq.Target) bool {
 		return s.readsStore(t, name, isForLog, func() ([]mq.Target, error) { return s.state.Ledger.ArchivedTargets(ctx, name, t.Name) })
 	}
-	return reads(target) || slices.ContainsFunc(s.withPeers(ctx, target)[1:], reads) // copies from before a failover
+	if reads(target) {
+		return true
+	}
+	peers, err := s.storedPeers(ctx, target) // they have the copies from before a failover
+	return err != nil || slices.ContainsFunc(peers, reads)
 }
 
 // readsAnythingIn is like readsSegmentsIn, and also selects the stores of the target's documents.

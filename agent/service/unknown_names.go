@@ -149,7 +149,11 @@ func (s *Session) bindsOthers(policy policies.Policy, target mq.Target) bool {
 // every task on a target, whatever its mode, so it stops for a mistake in any of their policies.
 func (s *Session) pruneSuspension(ctx context.Context, target mq.Target) string {
 	names := s.unknownNames(ctx, func(n policies.UnknownName) bool {
-		return n.StopsRemoval() && slices.ContainsFunc(s.withPeers(ctx, target), func(t mq.Target) bool {
+		if !n.StopsRemoval() {
+			return false
+		}
+		peers, err := s.storedPeers(ctx, target)
+		return err != nil || slices.ContainsFunc(append(peers, target), func(t mq.Target) bool {
 			return slices.ContainsFunc(s.knownPolicies(), func(p policies.Policy) bool { return isNameOf(n, p) && len(tasksOn(t, p)) > 0 })
 		})
 	})
