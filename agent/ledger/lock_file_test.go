@@ -3,6 +3,7 @@
 package ledger
 
 import (
+	"database/sql"
 	"errors"
 	"os"
 	"path/filepath"
@@ -10,6 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/mqhk/mqhk/internal/sqlitedriver"
 )
 
 // On AIX, a lock file that nobody holds does not lock the ledger. One that an earlier version of
@@ -62,10 +65,11 @@ func TestLockFileOfRunningProcess(t *testing.T) {
 // A ledger that was made on another platform has a write-ahead log, and opens on AIX too.
 func TestLedgerOfOtherPlatform(t *testing.T) {
 	dir := stateDir(t)
-	l := mustOpen(t, dir, Options{})
-	_, err := l.db.Exec("PRAGMA journal_mode = WAL")
+	must(t, mustOpen(t, dir, Options{}).Close())
+	db, err := sql.Open(sqlitedriver.Name, filepath.Join(dir, FileName))
 	must(t, err)
-	must(t, l.Close())
+	_, err = db.Exec("PRAGMA journal_mode = WAL")
+	must(t, errors.Join(err, db.Close()))
 	_, err = mustOpen(t, dir, Options{}).AddHold(t.Context(), Hold{Target: "ORDERS", Reason: "moved"})
 	must(t, err)
 }

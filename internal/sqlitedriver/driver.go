@@ -14,6 +14,9 @@ const Name = "sqlite"
 // vfsName is empty for SQLite's own access to files.
 const vfsName = ""
 
+// LockAdvice ends the error about a locked ledger. These locks end with their process, and need none.
+const LockAdvice = ""
+
 // JournalMode selects SQLite's write-ahead log (WAL), which allows reads while one
 // process writes.
 const JournalMode = "WAL"

@@ -13,6 +13,10 @@ import (
 // not build on AIX.
 const Name = "sqlite3"
 
+// LockAdvice ends the error about a locked ledger. After a reboot, another program can have the
+// process ID that the lock file names.
+const LockAdvice = "; if no mqhk is running, remove ledger.db.lock from the ledger's directory"
+
 // JournalMode selects SQLite's rollback journal instead of its write-ahead log (WAL).
 // This driver has no shared memory on AIX, so only one process at a time could use WAL
 // mode. With a rollback journal, readers and the writer block each other; see [lockingVFS].

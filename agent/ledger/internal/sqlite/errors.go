@@ -10,7 +10,7 @@ import (
 // Database errors, for use with errors.Is. Their messages tell the user what to do.
 var (
 	ErrNotExist = errors.New("there is no ledger here")
-	ErrBusy     = errors.New("the ledger is locked by another process; check which mqhk is running and try again when it has finished")
+	ErrBusy     = errors.New("the ledger is locked by another process; check which mqhk is running and try again when it has finished" + sqlitedriver.LockAdvice)
 	ErrFull     = errors.New("the ledger's file system is full or a quota is reached; nothing was " +
 		"recorded, and mqhk makes no changes until you free some space")
 	ErrReadOnly = errors.New("the ledger is not writable; check the owner and permissions of its " +
