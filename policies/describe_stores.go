@@ -312,14 +312,14 @@ func (d *describer) pruneState(store Store, t logTask) pruneState {
 		pruner = t.policy
 		isPruned = own.prunes(store.Name)
 	}
-	keeper, isKept := findFirst(d.sitePolicies(), func(p Policy) bool { return p.KeepsCopies(t.target, store.Name) })
+	keeper, isKept := FindKeeper(d.sitePolicies(), store.Name, t.target)
 	switch {
 	case isPruned && !isKept:
 		return pruneState{verb: "is pruned", explanation: " by policy " + pruner.Name}
 	case !hasOwn:
 		return pruneState{"is not pruned", " by policy " + t.policy.Name + ", so its copies stay for ever", true}
-	case isKept && keeper.Name != t.policy.Name:
-		return pruneState{verb: "is not pruned", explanation: ", because policy " + keeper.Name + " keeps all copies"}
+	case isKept && (keeper.Policy != t.policy.Name || own.prunes(store.Name)):
+		return pruneState{verb: "is not pruned", explanation: ", because policy " + keeper.Policy + " keeps all copies"}
 	case own.Schedule.Mode == Plan:
 		return pruneState{verb: "is not pruned", explanation: " while the prune of policy " + t.policy.Name + " is in mode plan"}
 	}

@@ -336,18 +336,46 @@ func (t StoreTask) prunes(store string) bool {
 	return t.Operation == PruneStore && t.Schedule.Mode == Apply && (t.Store == "" || t.Store == store)
 }
 
-// KeepsCopies reports whether p archives a target's segments in mode apply and never prunes
-// the copies. An empty store stands for any.
-func (p Policy) KeepsCopies(target mq.Target, store string) bool {
-	for _, t := range p.Tasks {
-		if p.ModeOf(t) != Apply || !t.needsStore() || !t.Matches(target) || store != "" && t.Store != store {
-			continue
-		}
-		if !slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(t.Store) }) {
-			return true
+// Keeper is a policy that keeps all copies of a target, because it archives that target's segments
+// in mode apply and never prunes them.
+type Keeper struct{ Policy, Target string }
+
+// FindKeeper returns a policy that forbids to prune a store. The targets are the instances of one
+// queue manager. An empty store stands for any.
+//
+// A segment is deleted once it has a copy in any store. So if a task archives to this store, it
+// may have the only copies of segments that a policy with another store wants to keep.
+func FindKeeper(list []Policy, store string, targets ...mq.Target) (Keeper, bool) {
+	isFilled := slices.ContainsFunc(targets, func(target mq.Target) bool {
+		return slices.ContainsFunc(list, func(p Policy) bool { return slices.Contains(p.archivesTo(target), store) })
+	})
+	for _, target := range targets {
+		for _, p := range list {
+			for _, used := range p.archivesTo(target) {
+				isPruned := slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(used) })
+				if !isPruned && (store == "" || store == used || isFilled) {
+					return Keeper{Policy: p.Name, Target: target.Name}, true
+				}
+			}
 		}
 	}
-	return false
+	return Keeper{}, false
+}
+
+// archivesTo returns the stores to which p archives a target's segments in mode apply.
+func (p Policy) archivesTo(target mq.Target) (stores []string) {
+	for _, t := range p.Tasks {
+		if p.ModeOf(t) == Apply && t.needsStore() && t.Matches(target) {
+			stores = append(stores, t.Store)
+		}
+	}
+	return stores
+}
+
+// Names reports whether p selects a target by its exact name, in "targets" or with a target block.
+func (p Policy) Names(target string) bool {
+	isExact := func(pattern string) bool { return withoutPlatform(pattern) == target }
+	return p.Target == target || slices.ContainsFunc(p.Tasks, func(t Task) bool { return slices.ContainsFunc(t.Targets, isExact) })
 }
 
 // usedStores returns the sorted names of the stores that the tasks of p archive segments to.

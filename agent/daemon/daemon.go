@@ -302,7 +302,10 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	if err := checkBlackout(task.Settings, d.Clock.Now()); err != nil && task.Mode() == connect.Apply {
 		return record.Record{}, err
 	}
-	objection := loaded.Objection(ctx, task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, task.Targets[0], d.Clock.Now())
+	objection, err := loaded.Objection(ctx, task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, task.Targets[0], d.Clock.Now())
+	if err != nil {
+		return record.Record{}, err
+	}
 	if objection != "" && task.Mode() == connect.Apply {
 		d.logger(scheduled).Info("this run is a dry run", "reason", objection)
 		task.Settings.Mode = policies.Plan

@@ -123,7 +123,8 @@ func (d *Daemon) mayMakeUp(ctx context.Context, r ScheduledRun, m record.MakeUp)
 		return false
 	}
 	loaded := d.loaded.Load()
-	return loaded.checkDeletions(*task) == nil && loaded.Objection(ctx, task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now) == ""
+	objection, err := loaded.Objection(ctx, task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, r.Target, now)
+	return err == nil && objection == "" && loaded.checkDeletions(*task) == nil
 }
 
 // lastApply returns the last apply of r's task, which may be a manual one. An abandoned one has no result.

@@ -295,20 +295,30 @@ func (s *Session) windowTasks(target mq.Target) []run.WindowTask {
 	return list
 }
 
-// Objection returns why an agent must not apply a task now, or "": another policy has a blackout, or the
-// task is a prune and all copies must stay.
-func (s *Session) Objection(ctx context.Context, policy string, task policies.Task, prune *policies.StoreTask, target mq.Target, now time.Time) string {
+// Objection returns why an agent must not apply a task now, or "": another policy or another instance
+// of the queue manager has a blackout, or the task is a prune and all copies must stay.
+func (s *Session) Objection(ctx context.Context, policy string, task policies.Task, prune *policies.StoreTask, target mq.Target, now time.Time) (string, error) {
+	peers, err := s.peersWithPolicies(ctx, target)
+	if err != nil {
+		return "", err
+	}
 	if prune != nil {
 		if why := s.whyAllCopiesStay(ctx, target, prune.Store); why != "" {
-			return why
+			return why, nil
 		}
 	}
+	instances := append(peers, target)
 	for _, other := range s.knownPolicies() {
-		if why := other.Objection(task, prune, target, now); why != "" && other.Name != policy {
-			return why
+		if other.Name == policy {
+			continue // the task's own schedule decides
+		}
+		for _, instance := range instances {
+			if why := other.Objection(task, prune, instance, now); why != "" {
+				return why, nil
+			}
 		}
 	}
-	return ""
+	return "", nil
 }
 
 func (s *Session) editor() editor.Editor {

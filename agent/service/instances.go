@@ -44,25 +44,31 @@ func (o otherTargets) Namesakes(own mq.Target) []string {
 	return names
 }
 
+// Instance counts a target that is not configured here only if it has a target block. Otherwise the
+// settings of a host that was removed long ago could never be changed.
 func (o otherTargets) Instance(name string, own mq.Target) (operation.Instance, bool) {
+	hasBlock := slices.ContainsFunc(o.knownPolicies(), func(p policies.Policy) bool { return p.Target == name })
 	other := o.withWindows([]mq.Target{instanceNamed(name, own)})[0]
 	keepsAll := other.LacksWindow && !own.LacksWindow || len(o.retentionConstraints(other)) == 0 && len(o.retentionConstraints(own)) > 0
-	isDecidedHere := o.hasTargetBlock(name) || !o.isOnOtherHost(name) // another host may have a policy of its own
-	return operation.Instance{Target: other, IsLeftAlone: keepsAll && isDecidedHere}, o.hasSettingsFor(name)
+	isDecidedHere := hasBlock || !o.isOnOtherHost(name) // another host may have a policy of its own
+	return operation.Instance{Target: other, IsLeftAlone: keepsAll && isDecidedHere}, o.isConfigured(name) || hasBlock
 }
 
-// hasSettingsFor counts an instance that is not configured here only if it has a target block. Otherwise
-// the settings of a host that was removed long ago could never be changed.
-func (s *Session) hasSettingsFor(name string) bool {
-	return slices.ContainsFunc(s.targets.all, func(t mq.Target) bool { return t.Name == name }) || s.hasTargetBlock(name)
-}
-
-func (s *Session) hasTargetBlock(name string) bool {
-	return slices.ContainsFunc(s.knownPolicies(), func(p policies.Policy) bool { return p.Target == name })
+func (s *Session) isConfigured(name string) bool {
+	return slices.ContainsFunc(s.targets.all, func(t mq.Target) bool { return t.Name == name })
 }
 
 func instanceNamed(name string, own mq.Target) mq.Target {
 	return mq.Target{Name: name, Manager: own.ManagerName(), Platform: own.Platform}
+}
+
+// peersWithPolicies returns the stored peers that are configured, or that a policy names. A wildcard
+// would go on matching a host that was removed long ago.
+func (s *Session) peersWithPolicies(ctx context.Context, target mq.Target) ([]mq.Target, error) {
+	peers, err := s.storedPeers(ctx, target)
+	return slices.DeleteFunc(peers, func(peer mq.Target) bool {
+		return !s.isConfigured(peer.Name) && !slices.ContainsFunc(s.knownPolicies(), func(p policies.Policy) bool { return p.Names(peer.Name) })
+	}), err
 }
 
 // storedPeers returns the other targets that may have the log of target, according to the stored watches.
@@ -73,7 +79,7 @@ func (s *Session) storedPeers(ctx context.Context, target mq.Target) ([]mq.Targe
 	}
 	watch, err := s.state.Ledger.Watch(context.WithoutCancel(ctx), target.Name) // a run that is cut short still reports
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("looking for other instances of %s: %w", target.Name, err)
 	}
 	var peers []mq.Target
 	for _, name := range slices.Sorted(maps.Keys(watch.Peers)) {

@@ -151,29 +151,18 @@ func (s *Session) configuredPrunes(policy policies.Policy, target mq.Target) []p
 // whyAllCopiesStay returns why no policy may prune a target's copies, or "". The other instances of its
 // queue manager have the same copies, so their policies count too.
 func (s *Session) whyAllCopiesStay(ctx context.Context, target mq.Target, storeName string) string {
-	if keeper := s.policyKeepingCopies(target, storeName); keeper != "" {
-		return "policy " + keeper + " keeps all copies"
-	}
-	peers, err := s.storedPeers(ctx, target)
+	peers, err := s.peersWithPolicies(ctx, target)
 	if err != nil {
-		return "the other instances are unknown: " + err.Error()
+		return err.Error()
 	}
-	for _, peer := range peers {
-		if keeper := s.policyKeepingCopies(peer, storeName); keeper != "" && s.hasSettingsFor(peer.Name) {
-			return "policy " + keeper + " keeps all copies of the other instance " + peer.Name
-		}
+	keeper, isKept := policies.FindKeeper(s.knownPolicies(), storeName, append([]mq.Target{target}, peers...)...)
+	switch {
+	case !isKept:
+		return ""
+	case keeper.Target != target.Name:
+		return "policy " + keeper.Policy + " keeps all copies of the other instance " + keeper.Target
 	}
-	return ""
-}
-
-// policyKeepingCopies returns the name of a policy that forbids to prune a target's copies, or "".
-func (s *Session) policyKeepingCopies(target mq.Target, storeName string) string {
-	for _, policy := range s.knownPolicies() {
-		if policy.KeepsCopies(target, storeName) {
-			return policy.Name
-		}
-	}
-	return ""
+	return "policy " + keeper.Policy + " keeps all copies"
 }
 
 // announcesPrune implements [run.Config.Prunes]. A task in mode plan counts, because its dry runs
