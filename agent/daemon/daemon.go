@@ -303,8 +303,8 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 		return record.Record{}, err
 	}
 	objection, err := loaded.Objection(ctx, task.Policy.Name, task.Policy.Tasks[0], task.StoreTask, task.Targets[0], d.Clock.Now())
-	if err != nil {
-		return record.Record{}, err
+	if err != nil { // the run is repeated when the ledger is back
+		return record.Record{}, fmt.Errorf("%w: %w", run.ErrNotRecorded, err)
 	}
 	if objection != "" && task.Mode() == connect.Apply {
 		d.logger(scheduled).Info("this run is a dry run", "reason", objection)
