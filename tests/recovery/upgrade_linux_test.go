@@ -69,6 +69,9 @@ func TestUpgrade(t *testing.T) {
 	params := upgradeParams(t, fixtures)
 	for _, name := range slices.Sorted(maps.Keys(upgradeScripts)) {
 		t.Run(name, func(t *testing.T) {
+			if strings.HasPrefix(name, "postgresql-") && name != "postgresql-0.1.0" && name != "postgresql-0.6.0" {
+				testrun.NightlyOnly(t, "the site of this version has the same migrations on SQLite")
+			}
 			withArchive := params
 			for _, script := range upgradeScripts[name] {
 				withArchive.Files = append(withArchive.Files, filepath.Join(fixtures, script+".txtar"))
