@@ -307,7 +307,7 @@ func (s *Session) Objection(ctx context.Context, policy string, task policies.Ta
 			return why, nil
 		}
 	}
-	instances := append(peers, target)
+	instances := append([]mq.Target{target}, peers...)
 	for _, other := range s.knownPolicies() {
 		if other.Name == policy {
 			continue // the task's own schedule decides
