@@ -25,6 +25,7 @@ func migrations() []migration {
 		{10, migrateTo10},
 		{11, migrateTo11},
 		{12, func(*migrator) error { return nil }}, // version 11 would take a peer in doubt for an instance; see [record.Peer]
+		{13, migrateTo13},
 	}
 }
 

@@ -64,7 +64,7 @@ type Ending struct {
 // A file without a version has format 1. It may once have had a later format: mqhk 0.6.0 and earlier
 // ignore the version, and drop it together with any later keys. Format 2 has added Promises and
 // GivenUpBefore, which the next apply writes again from its ledger.
-const sidecarVersion = 2
+const sidecarVersion = 3
 
 // NewerSidecarError reports a sidecar file whose format this mqhk does not know. The file may protect
 // log in a way that this mqhk cannot see.
