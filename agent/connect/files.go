@@ -54,6 +54,8 @@ type Dir interface {
 	Sync(ctx context.Context) error
 	// Open opens a file for copying. Reading fails if the file changes meanwhile.
 	Open(ctx context.Context, name string) (Content, error)
+	// Checksum is [ExtentReader.Checksum].
+	Checksum(ctx context.Context, name string, pace Pace) (Checksum, error)
 	// Restore creates the file name from content, which has size bytes. sibling names an
 	// existing extent in the directory: the new file gets that extent's owner and mode,
 	// and must have the same size. Restore returns [ErrExists] if name exists.

@@ -67,18 +67,22 @@ func (g Gate) ReadOnly() Gate { return Gate{Plan, g.dialers, g.probes} }
 // LocalLogPath maps the log path that a target reports to a path on this machine.
 // It returns "" if the log is not local, as with a container or a transcript.
 func (g Gate) LocalLogPath(target mq.Target, path string) string {
+	if d, ok := g.unwrappedDialer(target).(interface{ LocalLogPath(string) string }); ok {
+		return d.LocalLogPath(path)
+	}
+	return ""
+}
+
+// unwrappedDialer returns the dialer of a target without the wrappers, which hide its optional methods.
+func (g Gate) unwrappedDialer(target mq.Target) Dialer {
 	dialer := g.dialers[target.Name]
-	// Unwrap the dialer, because the wrapper hides its optional methods.
 	if d, ok := dialer.(agentStateDialer); ok {
 		dialer = d.Dialer
 	}
 	if d, ok := dialer.(limitedDialer); ok {
 		dialer = d.Dialer
 	}
-	if d, ok := dialer.(interface{ LocalLogPath(string) string }); ok {
-		return d.LocalLogPath(path)
-	}
-	return ""
+	return dialer
 }
 
 func (g Gate) dialer(target mq.Target) (Dialer, error) {

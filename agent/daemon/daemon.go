@@ -318,6 +318,7 @@ func (d *Daemon) runTask(ctx context.Context, scheduled ScheduledRun) (record.Re
 	options.CheckConfig = func() error { return loaded.checkDeletions(task) }
 	options.Batch = scheduled.Batch
 	options.WillRetry = scheduled.WillRetry
+	options.EndCleanUp = scheduled.EndCleanUp
 	if scheduled.Kind != Recheck { // a recheck must not hide an overdue apply
 		options.Key = scheduled.Key
 	}

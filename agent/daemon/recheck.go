@@ -213,7 +213,7 @@ func (d *Daemon) followUpTask(ctx context.Context, r ScheduledRun, isDue func(re
 // attemptOnce makes a run without retries, because the next round takes their place.
 func (d *Daemon) attemptOnce(ctx context.Context, r ScheduledRun) *result {
 	res := &result{err: context.Canceled}
-	d.withSlot(ctx, r, func() { res = d.attempt(ctx, r, d.Clock.Now().Add(r.Task.Settings.Timeout)) })
+	d.withSlot(ctx, &r, func() { res = d.attempt(ctx, r, d.Clock.Now().Add(r.Task.Settings.Timeout)) })
 	return res
 }
 

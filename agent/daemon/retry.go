@@ -127,7 +127,7 @@ func (s *Scheduler) attemptWithRetries(ctx context.Context, r ScheduledRun) (res
 	delay := firstRetryDelay
 	for retry := 1; ; retry++ {
 		r.WillRetry = false
-		s.withSlot(ctx, r, func() {
+		s.withSlot(ctx, &r, func() {
 			if err := checkBlackout(s.task(r.Task.entryName()).Settings, s.Clock.Now()); err != nil {
 				res = &result{err: err}
 				return

@@ -64,8 +64,9 @@ type ScheduledRun struct {
 	Trigger string
 	// WatchInterval is how often this agent watches the target, or 0 if it does not.
 	WatchInterval time.Duration
-	Batch         *run.Batch // shared by the task's runs at this time
-	WillRetry     bool       // see [run.Request]
+	Batch         *run.Batch                     // shared by the task's runs at this time
+	WillRetry     bool                           // see [run.Request]
+	EndCleanUp    func() (isAwaited func() bool) // likewise
 }
 
 func (r ScheduledRun) targetLease() string {
@@ -117,10 +118,12 @@ type Scheduler struct {
 // taskState keeps the runs of a task on a target apart within this agent. A lease in the
 // ledger excludes other processes.
 type taskState struct {
-	lock     *semaphore.Weighted
-	runs     atomic.Int32 // in progress or waiting for lock
-	retrying atomic.Bool
-	improved atomic.Int64 // see [situation]
+	lock *semaphore.Weighted
+	// isDiskWaiting is set when a full disk would trigger the task, but a run has the lock.
+	isDiskWaiting atomic.Bool
+	runs          atomic.Int32 // in progress or waiting for lock
+	retrying      atomic.Bool
+	improved      atomic.Int64 // see [situation]
 
 	// These are guarded by lock.
 	lastTriggered time.Time // a run that fails early leaves no row in the ledger
@@ -371,21 +374,32 @@ func acquireSlot(ctx context.Context, slots *semaphore.Weighted) (release func()
 
 // withSlot calls do once it has a slot and, in mode apply, no other task of this agent needs
 // the same lease on the target. Otherwise tasks that are due together would poll that lease.
-// It does not call do if ctx is cancelled first.
-func (s *Scheduler) withSlot(ctx context.Context, r ScheduledRun, do func()) {
+// It does not call do if ctx is cancelled first. It sets r.EndCleanUp, which gives up both early.
+func (s *Scheduler) withSlot(ctx context.Context, r *ScheduledRun, do func()) {
+	releaseTarget := func() {}
 	if r.Task.Mode() == connect.Apply {
 		target := s.state(r.Target.Name, r.targetLease()).lock
 		if target.Acquire(ctx, 1) != nil {
 			return
 		}
-		defer target.Release(1)
+		releaseTarget = sync.OnceFunc(func() { target.Release(1) })
+		defer releaseTarget()
 	}
 	slots := s.slots
 	if r.Task.isCustom() {
 		slots = s.customSlots
 	}
-	if release, err := acquireSlot(ctx, slots); err == nil {
-		defer release()
-		do()
+	release, err := acquireSlot(ctx, slots)
+	if err != nil {
+		return
 	}
+	defer release()
+	r.EndCleanUp = func() func() bool {
+		release()
+		releaseTarget()
+		state := s.state(r.Target.Name, r.Task.queueName())
+		state.isDiskWaiting.Store(false)
+		return func() bool { return state.runs.Load() > 1 || state.isDiskWaiting.Load() }
+	}
+	do()
 }

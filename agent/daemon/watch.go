@@ -191,6 +191,7 @@ func (s *Scheduler) runIfTriggered(ctx context.Context, r ScheduledRun, watch re
 	trigger := cmp.Or(r.Task.trigger(), filesTrigger)
 	state := s.state(r.Target.Name, r.Task.Name)
 	if !state.lock.TryAcquire(1) {
+		state.isDiskWaiting.Store(used >= trigger.UsedPercent)
 		return
 	}
 	defer state.lock.Release(1)

@@ -34,13 +34,34 @@ func (l *Ledger) RecordKnownSegments(ctx context.Context, target string, inv rec
 	if slices.Equal(known, stored[inv.QueueManager]) {
 		return nil
 	}
+	return l.putKnownSegments(ctx, target, inv.QueueManager, known)
+}
+
+// KnownSegments returns those that are stored for a queue manager of a target.
+func (l *Ledger) KnownSegments(ctx context.Context, target, queueManager string) ([]recovery.KnownSegment, error) {
+	stored, err := l.knownSegments(ctx, target)
+	return stored[queueManager], err
+}
+
+// RecordChangedExtent stores that an extent has changed, or is good again. It replaces what was known
+// about the content of that extent.
+func (l *Ledger) RecordChangedExtent(ctx context.Context, target, queueManager string, extent recovery.KnownSegment) error {
+	known, err := l.KnownSegments(ctx, target, queueManager)
+	if err != nil {
+		return err
+	}
+	known = slices.DeleteFunc(known, func(k recovery.KnownSegment) bool { return k.SHA256 != "" && k.Segment == extent.Segment })
+	return l.putKnownSegments(ctx, target, queueManager, append(known, extent))
+}
+
+func (l *Ledger) putKnownSegments(ctx context.Context, target, queueManager string, known []recovery.KnownSegment) error {
 	body, err := json.Marshal(known)
 	if err != nil {
 		return err
 	}
 	return l.update(ctx, "recording the known segments of "+target, func(w *writeTx) error {
 		_, err := w.exec(`INSERT INTO known_segment (target, queue_manager, body) VALUES (?, ?, ?)
-			ON CONFLICT (target, queue_manager) DO UPDATE SET body = excluded.body`, target, inv.QueueManager, string(body))
+			ON CONFLICT (target, queue_manager) DO UPDATE SET body = excluded.body`, target, queueManager, string(body))
 		return err
 	})
 }

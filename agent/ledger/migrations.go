@@ -41,8 +41,8 @@ func newestVersion() int {
 // The other tables have the history, and are too large to be copied. Readers see those as they are
 // stored, so a migration must not change them in a way that a reader depends on.
 var stateTables = []string{
-	"agent", "agent_config", "backup_point", "checksum", "console_excerpt", "known_segment", "log_location",
-	"unneeded_segment", "watch", "window_promise",
+	"agent", "agent_config", "backup_point", "checksum", "console_excerpt", "extent_checksum", "known_segment", "log_location",
+	"log_state", "unneeded_segment", "watch", "window_promise",
 }
 
 // migrator is what a migration works with. Its writeTx has no ledger, because it never adds to the audit log.

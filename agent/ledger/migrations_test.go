@@ -101,6 +101,8 @@ func readEveryStateTable(t *testing.T, l *Ledger) {
 	must(t, errorOf(l.Checksums(ctx, "QM1", []string{"S0000000.LOG"})))
 	must(t, errorOf(l.ConsoleExcerpt(ctx, "SYS1")))
 	must(t, errorOf(l.knownSegments(ctx, "QM1")))
+	must(t, errorOf(l.Loss(ctx, "QM1")))
+	must(t, errorOf(l.ExtentChecksums(ctx, "QM1")))
 	must(t, errorOf(l.LogLocation(ctx, "QM1")))
 	must(t, errorOf(l.Watches(ctx)))
 	must(t, errorOf(l.RetiredWatches(ctx)))

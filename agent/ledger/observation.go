@@ -56,6 +56,10 @@ func (l *Ledger) RecordObservation(ctx context.Context, obs Observation) error {
 			if err := w.recordRevert(obs); err != nil {
 				return err
 			}
+			// An older sidecar file must not show the same restore again, even if it cannot be replaced.
+			if err := w.updateLogState(obs.Target, func(s *logState) { s.Written = Stamp{} }); err != nil {
+				return err
+			}
 			// The new points must sort last, although the target's clock may have gone back too.
 			var latest int64
 			if err := w.tx.QueryRowContext(w.ctx, "SELECT coalesce(max(at), 0) FROM recovery_point WHERE target = ?", obs.Target).Scan(&latest); err != nil {

@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/core/agentstate"
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 )
 
 // maxPositions is how many past positions of each recovery point (the place in the log at
@@ -106,18 +107,38 @@ func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sideca
 	if agentstate.IsAboutLog(q) {
 		promises, promisesErr := l.promiseHistory(ctx, q.QueueManager, sidecar, now, sameLog)
 		history = append(history, promises...)
-		err = errors.Join(err, promisesErr)
+		losses, lossErr := l.lossHistory(ctx, history, sidecar, now, append([]string{q.QueueManager}, sameLog...))
+		history = append(history, losses...)
+		err = errors.Join(err, promisesErr, lossErr)
 	}
 	if !sidecar.ReleasedBefore.IsZero() {
 		history = append(history, agentstate.Observation{At: sidecar.ReleasedBefore.UTC(), Kind: agentstate.ReleasedKind})
-	}
-	if !sidecar.RevertedAt.IsZero() {
-		history = append(history, agentstate.Observation{At: sidecar.RevertedAt.UTC(), Kind: agentstate.RevertedKind})
 	}
 	if !now.IsZero() {
 		history = append(history, agentstate.Observation{At: now.UTC(), Kind: agentstate.ClockKind})
 	}
 	return mq.Response{Body: agentstate.EncodeHistory(slices.Values(history))}, err
+}
+
+// lossHistory returns the rows that the loss of a log adds to its history.
+func (l *Ledger) lossHistory(ctx context.Context, history []agentstate.Observation, sidecar Sidecar, now time.Time, targets []string) ([]agentstate.Observation, error) {
+	own, err := l.Loss(ctx, targets...)
+	loss := own.Merge(sidecar.Loss, now)
+	rows := agentstate.FromLoss(loss)
+	var known []recovery.KnownSegment
+	for _, row := range history {
+		if k, ok := row.KnownSegment(); ok {
+			known = append(known, k)
+		}
+	}
+	for _, k := range loss.AddUnreadableTo(known)[len(known):] {
+		rows = append(rows, agentstate.FromKnownSegment(k))
+	}
+	written, stampErr := l.WrittenAfter(ctx, sidecar.Stamp, targets...)
+	if !written.IsZero() {
+		rows = append(rows, agentstate.Observation{At: written, Kind: agentstate.OlderFileKind})
+	}
+	return rows, errors.Join(err, stampErr)
 }
 
 func (s Sidecar) history() []agentstate.Observation {

@@ -40,8 +40,10 @@ type Sidecar struct {
 	GivenUpBefore time.Time `json:"given_up_before,omitzero"`
 	// Promises has the recovery windows that applies have kept, so that a host with another keeps them too.
 	Promises []recovery.Promise `json:"promises,omitempty"`
-	// RevertedAt is when an apply last found that the log had gone back to an older state.
-	RevertedAt time.Time `json:"reverted_at,omitzero"`
+	// Loss tells the other ledgers which backups are not usable.
+	Loss recovery.Loss `json:"loss,omitzero"`
+	// Stamp is set on Multiplatforms. On IBM i, an older file shows only that the data was restored.
+	Stamp Stamp `json:"stamp,omitzero"`
 	// Runs lists the latest runs that archived from this log, oldest first. They tell a
 	// failover partner's copies from a clone's.
 	Runs  []string `json:"runs,omitempty"`
@@ -63,7 +65,7 @@ type Ending struct {
 //
 // A file without a version has format 1. It may once have had a later format: mqhk 0.6.0 and earlier
 // ignore the version, and drop it together with any later keys. Format 2 has added Promises and
-// GivenUpBefore, which the next apply writes again from its ledger.
+// GivenUpBefore, which the next apply writes again from its ledger. Format 3 has added Loss and Stamp.
 const sidecarVersion = 3
 
 // NewerSidecarError reports a sidecar file whose format this mqhk does not know. The file may protect
@@ -102,9 +104,11 @@ func ParseSidecar(content []byte) (Sidecar, error) {
 		return s, nil
 	}
 	var header struct {
-		Version int `json:"version"`
+		Version    int       `json:"version"`
+		RevertedAt time.Time `json:"reverted_at"` // format 3 has it in Loss
 	}
-	if json.Unmarshal(content, &header) == nil && header.Version > sidecarVersion {
+	_ = json.Unmarshal(content, &header) // a damaged file is reported below
+	if header.Version > sidecarVersion {
 		return s, &NewerSidecarError{header.Version}
 	}
 	if len(content) > maxSidecarBytes {
@@ -114,6 +118,7 @@ func ParseSidecar(content []byte) (Sidecar, error) {
 		return Sidecar{}, err
 	}
 	s.Version = 0
+	s.Loss = s.Loss.Merge(recovery.Loss{RestoredAt: header.RevertedAt}, time.Time{})
 	s.clearLocalFields()
 	if err := s.validate(); err != nil {
 		return Sidecar{}, err
@@ -125,7 +130,17 @@ func (s Sidecar) validate() error {
 	if len(s.Lineage) > maxLineageBytes || !shell.Printable(s.Lineage) {
 		return errors.New("the lineage is invalid")
 	}
-	texts := slices.Concat(s.Runs, s.Ended)
+	k := s.Loss.Unreadable
+	if k != (recovery.KnownSegment{}) && (!k.IsUnreadable() || k.DamagedAt != "" || k.HoldID != "" || k.IsMessage()) {
+		return errors.New("the unreadable segment is invalid") // a damaged receiver would be deleted
+	}
+	gap := s.Loss.Gap
+	if places := k.Position + gap.Point.Lineage; len(places) > 2*maxLineageBytes || !shell.Printable(places) {
+		return errors.New("the lineage of the loss is invalid")
+	}
+	texts := slices.Concat(s.Runs, s.Ended, []string{
+		s.Stamp.File, gap.Segment, gap.Point.Library, gap.Point.Segment, gap.Point.Position, k.Library, k.Segment, k.FailedAt, k.SHA256, k.ReadError,
+	})
 	for _, h := range s.Holds {
 		if err := h.validate(); err != nil {
 			return fmt.Errorf("a hold is invalid: %w", err)
@@ -240,12 +255,8 @@ func (s *Sidecar) Share(state WindowState, now time.Time) {
 	}
 }
 
-// Observe stores whether an observation has found the log reverted, and on Multiplatforms its lineage
-// and recovery points.
+// Observe stores the lineage and the recovery points of an observation on Multiplatforms.
 func (s *Sidecar) Observe(obs Observation) {
-	if obs.Reverted {
-		s.RevertedAt = normalizeTime(obs.At)
-	}
 	points := make(map[string]string)
 	for _, p := range obs.Points {
 		points[p.Kind.String()] = p.Segment

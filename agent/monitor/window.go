@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/shell"
 )
@@ -19,6 +20,8 @@ type Window struct {
 	HoldsFrom   time.Time `json:"holds_from,omitzero"`
 	Reason      string    `json:"reason,omitempty"`   // why UsableSince is absent
 	Circular    bool      `json:"circular,omitempty"` // the log is circular, so the window does not apply
+	// Break is set if it is why no earlier backup is usable.
+	Break recovery.BreakCause `json:"break,omitempty"`
 	// Promise is set if the policies now state a shorter window, but this one still binds.
 	Promise *record.Promise `json:"promise,omitempty"`
 }
@@ -61,6 +64,7 @@ func TaskWindow(plan record.Target) *Window {
 	case err == nil:
 		w.Reason = ""
 		w.UsableSince = since
+		w.Break = recorded.Break
 		w.HoldsFrom, _ = time.Parse(time.RFC3339, recorded.HoldsFrom) // absent if it already holds
 	}
 	w = w.confirmedBy(plan.Findings)
@@ -133,6 +137,12 @@ func (w Window) describeUsable() string {
 	usable := fmt.Sprintf("Backups started after %s can be rolled forward", formatMinute(w.UsableSince))
 	if w.HoldsFrom.IsZero() {
 		return fmt.Sprintf("%s (recovery window %s).", usable, length)
+	}
+	switch w.Break {
+	case recovery.LogRestored:
+		usable += ", but no earlier ones, because the log was restored from a backup"
+	case recovery.StartFailed:
+		usable += ", but no earlier ones, because a start has failed for lack of log (AMQ7017)"
 	}
 	return fmt.Sprintf("%s. The recovery window of %s will be fully covered from %s.", usable, length, formatMinute(w.HoldsFrom))
 }

@@ -6,6 +6,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/sandbox"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -242,6 +243,8 @@ type Window struct {
 	UsableSince string `json:"usable_since,omitempty"`
 	// HoldsFrom is when the recovery window will be fully covered; absent if it already is.
 	HoldsFrom string `json:"holds_from,omitempty"`
+	// Break is present if it is why no earlier backup is usable: "log-restored" or "start-failed".
+	Break recovery.BreakCause `json:"break,omitempty"`
 	// Promise is present if the policies now state a shorter window, but this one still binds.
 	Promise *Promise `json:"promise,omitempty"`
 }

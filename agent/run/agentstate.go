@@ -42,12 +42,14 @@ type AgentState struct {
 	SameLog func(context.Context, mq.Querier) []string
 
 	target mq.Querier // reads the sidecar file and the QMID; may be nil
+	live   mq.Querier // likewise, without remembering a response
 }
 
 // With implements [connect.AgentState]. It reads the sidecar file once, for all the
 // queries of one observation.
 func (s AgentState) With(target mq.Querier) mq.Querier {
 	s.target = querycache.Once(target)
+	s.live = target
 	return s
 }
 
@@ -113,12 +115,29 @@ func (s AgentState) Query(ctx context.Context, q mq.Query) (mq.Response, error) 
 		if err != nil {
 			return mq.Response{}, err
 		}
+		if isAboutLog {
+			sidecar.Stamp = s.confirmStamp(ctx, target, sidecar.Stamp, sameLog)
+		}
 		return s.Ledger.HistoryResponse(ctx, q, sidecar, now, sameLog...)
 	}
 	if s.Ledger == nil {
 		return mq.Response{}, nil
 	}
 	return s.Ledger.Query(ctx, q)
+}
+
+// confirmStamp returns the stamp of the sidecar file only if that file is older than the last one which the
+// ledger has written. It reads such a file again, because a command may have replaced it during this observation.
+func (s AgentState) confirmStamp(ctx context.Context, target mq.Target, stamp ledger.Stamp, sameLog []string) ledger.Stamp {
+	written, err := s.Ledger.WrittenAfter(ctx, stamp, append([]string{target.Name}, sameLog...)...)
+	if err != nil || written.IsZero() {
+		return ledger.Stamp{}
+	}
+	again, err := operation.ReadSidecar(ctx, s.live, target.Manager)
+	if err != nil || !again.Stamp.At.Before(written) {
+		return ledger.Stamp{}
+	}
+	return again.Stamp
 }
 
 // sharedResponsesKey is the context key of a querier with the responses that a plan already has.

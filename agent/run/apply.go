@@ -12,6 +12,7 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/extentcheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
@@ -258,6 +259,7 @@ func (t *lockedTask) readBack(ctx context.Context, mayRetry bool) error {
 		return err
 	}
 	res.copies = res.copies.After(snap)
+	res.extents = extentcheck.LogOf(snap)
 
 	readBack := account.NewReadBack(j.target, res.facts.Unplanned.Recovery.Guarantee, snap.Inventories)
 	readSpace := func() (disk.Space, error) { return r.LogSpace(ctx, j.target) }

@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/extentcheck"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/restoreroom"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -70,6 +71,7 @@ func (r *runner) observeLog(ctx context.Context, j job, p proposal, snap snapsho
 	p.snapshotFindings = append(p.snapshotFindings, lossesOfKeptWindow(j, p.Plan, snap)...)
 	if r.isRecorded {
 		p.copies = r.copyChecker(j).ToRead(ctx, snap, shared.copies)
+		p.extents = extentcheck.LogOf(snap)
 	}
 	p.spaceErr = errors.ErrUnsupported
 	if driver, ok := j.driver().(platform.SpaceReader); ok && restoreroom.NeedsSpace(snap, p.Plan.Actions) {
@@ -106,12 +108,20 @@ func (r *runner) targetsWithLog(target mq.Target) []string {
 	return append([]string{target.Name}, r.SameLogs.Found(target.Name)...)
 }
 
-// recordSnapshot stores a snapshot in the ledger for later runs, on any target with the same log. A dry
-// run does not record a reverted log, because it may have reached a replica by mistake; the next apply
-// finds it too.
+// recordSnapshot stores a snapshot in the ledger for later runs, on any target with the same log. Of a
+// reverted log, a dry run records only the loss, because it may have reached a replica by mistake.
 func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapshot) error {
 	mayBeOutdated := j.lease != nil && j.lease.HasExpired() // another run may have taken over since the snapshot
-	if !r.isRecorded || snap.Reverted && !r.isApply() || mayBeOutdated {
+	if !r.isRecorded || mayBeOutdated {
+		return nil
+	}
+	for _, name := range r.targetsWithLog(j.target) {
+		err := r.Ledger.UpdateLoss(context.WithoutCancel(ctx), name, func(loss recovery.Loss) recovery.Loss { return updateLoss(loss, j, snap) })
+		if err != nil {
+			return err
+		}
+	}
+	if snap.Reverted && !r.isApply() {
 		return nil
 	}
 	if err := r.recordBackupPoints(context.WithoutCancel(ctx), j, snap); err != nil {
@@ -137,6 +147,18 @@ func (r *runner) recordSnapshot(ctx context.Context, j job, snap snapshot.Snapsh
 	return nil
 }
 
+// updateLoss returns the loss of a log as a snapshot leaves it.
+func updateLoss(loss recovery.Loss, j job, snap snapshot.Snapshot) recovery.Loss {
+	if len(snap.Inventories) != 1 || j.target.IsTranscript && isOutdated(snap.Inventories[0]) {
+		return loss
+	}
+	inv := snap.Inventories[0]
+	if snap.Reverted {
+		return loss.Merge(recovery.Loss{RestoredAt: inv.Backups.Now}, inv.Backups.Now)
+	}
+	return loss.UpdatedBy(inv, j.keptWindow())
+}
+
 // writeSidecar brings the file beside the log up to date. state is the result of [runner.recordPromise].
 func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot, actions []sdk.Action, state *ledger.WindowState) error {
 	if snap.NotLocal != "" || !snap.HasSegments() {
@@ -146,8 +168,8 @@ func (r *runner) writeSidecar(ctx context.Context, j job, snap snapshot.Snapshot
 	return r.WriteSidecar(ctx, j.target, func(s *ledger.Sidecar) {
 		observation := ledger.NewObservation(snap.Inventories[0])
 		observation.Lineage = snap.Lineage
-		observation.Reverted = snap.Reverted
 		s.Observe(observation)
+		s.Loss = updateLoss(s.Loss, j, snap)
 		if state != nil {
 			history := snap.Inventories[0].Backups
 			s.ReleasedBefore = history.ReleasedBy(j.keptWindow()).UTC()

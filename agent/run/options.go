@@ -110,6 +110,9 @@ type Request struct {
 	// WillRetry is set if the caller repeats the scheduled run after a failure for which
 	// [Retryable] is true. The ledger then does not record the run as completed.
 	WillRetry bool
+	// EndCleanUp, if set, is called when the run has only extents left to verify. The caller then lets its other
+	// runs start. The function that it returns reports whether one of those must wait for this run all the same.
+	EndCleanUp func() (isAwaited func() bool)
 	// Batch, if set, is shared with the other runs that are due at the same time.
 	Batch *Batch
 }

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/run/internal/copycheck"
+	"github.com/mqhk/mqhk/agent/run/internal/extentcheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/perform"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
@@ -39,6 +40,7 @@ type proposal struct {
 	isWindows        bool
 	snapshotFindings []finding.Finding
 	copies           *copycheck.Needed
+	extents          *extentcheck.Log
 	space            disk.Space // of the log's disk, if copies may have to be restored
 	spaceErr         error
 }
@@ -101,6 +103,7 @@ func (r *runner) planJob(ctx context.Context, j job, cache *querycache.Cache) (p
 	if err := r.updateHolds(ctx, j.target, cache); err != nil {
 		return proposal{}, err
 	}
+	r.recheckChangedExtents(ctx, j, cache)
 	ctx = context.WithValue(ctx, sharedResponsesKey{}, cache.Latest())
 	var files fileScope
 	var err error

@@ -10,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
 	"github.com/mqhk/mqhk/agent/run/internal/copycheck"
+	"github.com/mqhk/mqhk/agent/run/internal/extentcheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/preview"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -38,6 +39,7 @@ type result struct {
 	lostLease   bool              // that lease has expired while the job had work left
 	copiesRead  bool              // a dry run has read all needed copies
 	released    *record.Released  // see releaseEarly
+	extents     *extentcheck.Log  // as last seen; nil if there are none to verify
 	lockedUntil time.Time         // when the lease of another run on the target expires
 
 	// These fields are for the preview of a dry run.
@@ -61,6 +63,7 @@ func (res *result) notePlan(j job, p proposal) {
 	if p.copies != nil {
 		res.copies = p.copies
 	}
+	res.extents = p.extents
 	if space := p.Plan.Space; space != nil && j.hasLogDisk() {
 		res.images = &space.Images
 	}

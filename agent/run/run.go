@@ -158,6 +158,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		results[i].record.UsedBefore = used
 	}
 	w.watchAfterRun(ctx, results)
+	r.verifyExtents(ctx, jobs, results)
 
 	results, locked := r.skipLockedTargets(ctx, results)
 	rec.Run.Skipped = append(rec.Run.Skipped, locked...)

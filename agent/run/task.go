@@ -145,7 +145,8 @@ func (t *lockedTask) performRounds(ctx context.Context) error {
 		copying := t.performer.Copying()
 		hasFilledStore := copying > j.copying && copying == perform.StoreFull // the next plan reports what is left
 		mayContinue := round.Outcomes != nil && !j.endsWithSavedActions() && t.rounds < maxRounds
-		if !mayContinue || !wantsMore && !hasFilledStore || res.facts.WouldRepeatAction(copying) {
+		isWorthPlanning := (wantsMore || hasFilledStore) && !res.facts.WouldRepeatAction(copying)
+		if !mayContinue || !isWorthPlanning && !round.Outcomes.HasChangedExtent() {
 			return nil
 		}
 		j.copying = max(j.copying, copying)

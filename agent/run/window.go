@@ -225,6 +225,7 @@ func (r *runner) windowRecord(ctx context.Context, j job, p proposal) *record.Wi
 		Seconds:     int64(rule.RecoveryWindow.Seconds()),
 		UsableSince: formatRoundedUp(w.UsableSince),
 		HoldsFrom:   formatRoundedUp(w.HoldsFrom),
+		Break:       w.Break,
 		Promise:     r.promiseRecord(ctx, j, p),
 	}
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"context"
 	"io"
+	"sync"
 	"time"
 
 	"golang.org/x/time/rate"
@@ -34,6 +35,35 @@ func newLimiter(bytesPerSecond int64) *rate.Limiter {
 	limiter := rate.NewLimiter(rate.Limit(bytesPerSecond), int(max(bytesPerSecond/2, minReadSize)))
 	limiter.ReserveN(time.Now(), limiter.Burst()) // it has saved nothing yet
 	return limiter
+}
+
+// Pace is the rate and the priority at which a log is read on its own machine.
+type Pace struct {
+	limiter       *rate.Limiter // nil means no limit
+	isLowPriority bool
+}
+
+// DefaultPace returns the pace of a target without a store. All such targets share its rate.
+var DefaultPace = sync.OnceValue(func() Pace { return Pace{newLimiter(defaultLogRate), true} })
+
+// IsLowPriority reports whether the reader must yield the processor and the disk.
+func (p Pace) IsLowPriority() bool { return p.isLowPriority }
+
+// Copy reads src at this pace, and writes it to dst.
+func (p Pace) Copy(ctx context.Context, dst io.Writer, src io.Reader) error {
+	return runWithPriority(p.isLowPriority, func() error {
+		_, err := io.Copy(dst, &throttledReader{ctx: ctx, src: src, limiter: p.limiter})
+		return err
+	})
+}
+
+// Wait keeps the rate on average, after another process has read some bytes.
+func (p Pace) Wait(ctx context.Context, bytes int64) error {
+	var delay time.Duration
+	for ; p.limiter != nil && bytes > 0; bytes -= int64(p.limiter.Burst()) {
+		delay = p.limiter.ReserveN(time.Now(), int(min(bytes, int64(p.limiter.Burst())))).Delay()
+	}
+	return sleep(ctx, delay)
 }
 
 // throttledReader limits the read rate and fails once its context is done.

@@ -564,11 +564,11 @@ func (r *Repository) Put(ctx context.Context, segment recovery.Segment, meta Met
 
 // ReadLog implements [Catalog].
 func (r *Repository) ReadLog(ctx context.Context, dst io.Writer, content io.Reader, logPath string) error {
-	return runWithPriority(r.isLowPriority(logPath), func() error {
-		_, err := io.Copy(dst, &throttledReader{ctx: ctx, src: content, limiter: r.limiterFor(logPath)})
-		return err
-	})
+	return Pace{r.limiterFor(logPath), r.isLowPriority(logPath)}.Copy(ctx, dst, content)
 }
+
+// Pace implements [Catalog].
+func (r *Repository) Pace() Pace { return Pace{r.localLimiter, !r.fullSpeed} }
 
 func (r *Repository) isLowPriority(logPath string) bool { return logPath != "" && !r.fullSpeed }
 

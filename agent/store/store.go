@@ -114,6 +114,8 @@ type Catalog interface {
 	CheckExists(ctx context.Context, queueManager string) error
 	// SetVerified records when a copy passed Verify. The zero time makes it due again.
 	SetVerified(ctx context.Context, c recovery.Copy, at time.Time) error
+	// Pace returns that of Put for a local log.
+	Pace() Pace
 	// ReadLog writes the content of a segment to dst, at the rate and priority of Put. It does
 	// not access the store. logPath is as in [Metadata].
 	ReadLog(ctx context.Context, dst io.Writer, content io.Reader, logPath string) error

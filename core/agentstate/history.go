@@ -41,6 +41,8 @@ const (
 	DamagedKind         = "damaged"           // Lineage is the time of the system's message
 	ReadFailureKind     = "read-failure"      // Lineage is the time of MQ's message, a comma, and what the failure awaits
 	ReadFailureOverKind = "read-failure-over" // likewise, for a failure that is explained
+	ChangedKind         = "changed"           // Lineage is the checksum, a comma, and the read error
+	ChangedOverKind     = "changed_over"      // likewise, for an extent that is good again
 	MessageKind         = "message"           // Lineage is the message's ID, its time, the last entry and the object, with commas
 )
 
@@ -64,6 +66,13 @@ func FromKnownSegment(k recovery.KnownSegment) Observation {
 	if k.IsOver {
 		o.Kind = ReadFailureOverKind
 	}
+	if k.SHA256 != "" {
+		o.Kind = ChangedKind
+		o.Lineage = k.SHA256 + "," + k.ReadError
+	}
+	if k.SHA256 != "" && k.IsOver {
+		o.Kind = ChangedOverKind
+	}
 	if k.IsMessage() {
 		o.Kind = MessageKind
 		o.Lineage = fmt.Sprintf("%s,%s,%d,%s", k.MessageID, k.SentAt, k.LastEntry, k.Object)
@@ -83,6 +92,9 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 	case ReadFailureKind, ReadFailureOverKind:
 		k.FailedAt, k.Awaits, _ = strings.Cut(o.Lineage, ",")
 		k.IsOver = o.Kind == ReadFailureOverKind
+	case ChangedKind, ChangedOverKind:
+		k.SHA256, k.ReadError, _ = strings.Cut(o.Lineage, ",")
+		k.IsOver = o.Kind == ChangedOverKind
 	case MessageKind:
 		fields := strings.SplitN(o.Lineage, ",", 4)
 		if len(fields) < 4 {
@@ -153,6 +165,8 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 	switch o.Kind {
 	case ReleasedKind:
 		h.ReleasedBefore = o.At
+	case restoredKind, startFailedKind, gapKind, gapUntilKind:
+		o.addToLoss(&h.Loss, point)
 	case ClockKind:
 		h.Now = o.At
 	case BackupPointKind, PromisedPointKind:

@@ -151,6 +151,9 @@ const ConsoleGap = "gap in the console log"
 // ExtentHeaders is the object of a [NotChecked] finding that extents were not checked for zeros.
 const ExtentHeaders = "extent headers"
 
+// ExtentChecksums is the object of a [NotChecked] finding that extents could not be compared with their checksums.
+const ExtentChecksums = "extent checksums"
+
 // BlocksAllLog reports whether f blocks deletion, and is not just about copies. An unreadable store
 // casts no doubt on the segments on the system, so it blocks only what depends on a copy.
 func (f Finding) BlocksAllLog() bool { return f.BlocksDeletion && f.Code != StoreUnreadable }

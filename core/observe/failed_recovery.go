@@ -19,6 +19,8 @@ type RecoveryMessage struct {
 	// could not read, and Segment is the first one that a media recovery reads.
 	Segment   recovery.SegmentID
 	IsUnnamed bool
+	// MayBeOfStart is set for the message with which a start fails (AMQ7017). At is then in UTC.
+	MayBeOfStart bool
 }
 
 // RecoveryMessageKind says what a [RecoveryMessage] reports.
@@ -70,6 +72,13 @@ func (o *Observer) RememberFailedRecoveries(messages []RecoveryMessage, isReplac
 	inv := o.Inventory
 	if len(inv.Segments) == 0 {
 		return
+	}
+	for i, m := range messages {
+		// With a damaged object, the message may be about its recovery. Later checks can explain that.
+		isFailedStart := m.Kind == SegmentNotRead && m.MayBeOfStart && len(damagedObjects(messages[:i], m.At)) == 0
+		if isFailedStart {
+			inv.Backups.Loss = inv.Backups.Loss.Merge(recovery.Loss{StartFailedAt: m.At.Time}, inv.Backups.Now)
+		}
 	}
 	for i, k := range inv.Known {
 		if k.HasReadFailure() {

@@ -50,7 +50,7 @@ func KeepingNotes(notes []agentstate.Note) []agentstate.Note {
 	return append(keeping, replays...)
 }
 
-// AddRevert tells the observer of a time at which an apply found that the log had gone back.
+// AddRevert tells the observer of a time at which a run found that the log had gone back.
 func (o *Observer) AddRevert(at time.Time) {
 	if at.After(o.revertedAt) {
 		o.revertedAt = at

@@ -33,8 +33,10 @@ type Observer struct {
 	// what earlier runs recorded about the target
 	Lineage    string      // see [agentstate.LineageKind]; empty if unknown
 	PastPoints []PastPoint // recovery points that earlier runs observed, oldest first
+	// FileLastWritten is set if mqhk.json is older than the file that this ledger wrote at that time.
+	FileLastWritten time.Time
 
-	revertedAt    time.Time      // when an apply last found that the log had gone back, or zero
+	revertedAt    time.Time      // when a run last found that the log had gone back, or zero
 	lastOldNoteID int64          // a note with this ID or a lower one was added before that
 	Failures      []QueryFailure // optional queries that failed
 }

@@ -44,6 +44,8 @@ type BackupHistory struct {
 	// ReleasedElsewhere is the time before which a host with another ledger has had the right to remove the
 	// log of backups. It explains why that log is gone, but releases none.
 	ReleasedElsewhere time.Time
+	// Loss is what the ledger and the file beside the log know of backups that are not usable.
+	Loss Loss
 	// IsDormant is set for a stopped member of a group, which may stay so for years.
 	IsDormant bool
 	// Switches has, on z/OS, the time at which the first segment began, and then the time at which

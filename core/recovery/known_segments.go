@@ -11,10 +11,11 @@ import (
 )
 
 // KnownSegment is a fact that the ledger keeps, because the system may not show it again. There are
-// five kinds:
+// six kinds:
 //   - With DamagedAt, it is a damaged receiver. Position is its attach time, because names are reused.
 //   - With FailedAt, MQ has reported that it could not read the segment in a recovery. Position is the
 //     fingerprint that the segment had when a run first saw that message.
+//   - With SHA256, it is an extent whose content no longer has that checksum. Position is the lineage of its log.
 //   - With HoldID, it is a range of held log that was complete when a run first saw the hold. It
 //     begins with Segment, and ends with the segment Position or, if that is empty, with the log.
 //   - With HoldID and Prefixes, it is a series of held archive logs on z/OS. Segment and Position are
@@ -43,6 +44,9 @@ type KnownSegment struct {
 	// IsOver means that the failure is explained. It is kept so that its message does not count again.
 	IsOver bool `json:"is_over,omitzero"`
 
+	SHA256    string `json:"sha256,omitzero"`
+	ReadError string `json:"read_error,omitzero"` // set if the content is unknown, because the disk could not read it
+
 	MessageID string `json:"message_id,omitzero"`
 	SentAt    string `json:"sent_at,omitzero"`    // the local time of the message
 	Object    string `json:"object,omitzero"`     // the MQ object that it names, if any
@@ -61,35 +65,45 @@ func (k KnownSegment) IsSeries() bool { return k.Prefixes != "" }
 // and restored as if it were intact.
 func (k KnownSegment) HasReadFailure() bool { return k.FailedAt != "" && !k.IsOver }
 
+// IsUnreadable reports whether a recovery cannot read the segment, although its file looks complete.
+func (k KnownSegment) IsUnreadable() bool { return k.HasReadFailure() || k.IsChanged() }
+
 // IsSame reports whether both are about the same damage, failure, range or message.
 func (k KnownSegment) IsSame(other KnownSegment) bool {
 	if k.IsMessage() || other.IsMessage() {
 		return k.MessageID == other.MessageID && k.SentAt == other.SentAt && k.Object == other.Object
 	}
 	isSameSegment := k.Library == other.Library && k.Segment == other.Segment
+	if k.SHA256 != "" || other.SHA256 != "" {
+		return isSameSegment && k.SHA256 == other.SHA256 && k.At.Equal(other.At)
+	}
 	if k.FailedAt != "" || other.FailedAt != "" {
 		return isSameSegment && k.FailedAt == other.FailedAt
 	}
 	return isSameSegment && k.HoldID == other.HoldID && k.Position == other.Position
 }
 
-// segmentsWithReadFailure returns the segments for which [KnownSegment.HasReadFailure] is true.
-func (inv Inventory) segmentsWithReadFailure() map[SegmentID]bool {
-	failed := map[SegmentID]bool{}
+// unreadableSegments returns the segments for which [KnownSegment.IsUnreadable] is true. Of two faults of
+// one segment, it returns the change, because that is proved.
+func (inv Inventory) unreadableSegments() map[SegmentID]KnownSegment {
+	unreadable := map[SegmentID]KnownSegment{}
 	for _, k := range inv.Known {
-		if k.HasReadFailure() {
-			failed[SegmentID{QueueManager: inv.QueueManager, Library: k.Library, Name: k.Segment}] = true
+		id := SegmentID{QueueManager: inv.QueueManager, Library: k.Library, Name: k.Segment}
+		if k.IsUnreadable() && !unreadable[id].IsChanged() {
+			unreadable[id] = k
 		}
 	}
-	return failed
+	return unreadable
 }
+
+func (d *decider) isUnreadable(id SegmentID) bool { return d.unreadable[id].IsUnreadable() }
 
 // checkReadFailures reports the needed segments that MQ could not read. Like any damage, that does not block
 // deletion: to keep older segments would not repair it.
 func (d *decider) checkReadFailures() {
 	var failed segmentSummary
 	for i := max(d.firstNeeded, 0); i < len(d.Segments); i++ {
-		if s := d.Segments[i]; d.readFailures[s.ID] {
+		if s := d.Segments[i]; d.unreadable[s.ID].HasReadFailure() {
 			failed.add(s)
 			failed.lastIndex = i
 		}
@@ -170,11 +184,11 @@ func (inv Inventory) HeldRanges(holdID string) []KnownSegment {
 
 // NewestDamaged returns the newest segment that is damaged or incomplete, or that MQ could not read.
 func (inv Inventory) NewestDamaged() (Segment, bool) {
-	failed := inv.segmentsWithReadFailure()
+	unreadable := inv.unreadableSegments()
 	for _, s := range slices.Backward(inv.Segments) {
 		// The attached receiver keeps the state Current.
 		isReported := slices.ContainsFunc(inv.Known, func(k KnownSegment) bool { return k.DamagedAt != "" && k.Segment == s.ID.Name })
-		if isReported || failed[s.ID] || s.State.IsDamaged() || s.State == Partial {
+		if isReported || unreadable[s.ID].IsUnreadable() || s.State.IsDamaged() || s.State == Partial {
 			return s, true
 		}
 	}

@@ -114,7 +114,7 @@ func (d *decider) countSegment(i int, r *Recovery) {
 	_, hasStoredCopy := d.copies[s.ID]
 	stays := !d.verdicts[i].Kind.Deletes()
 	switch {
-	case d.readFailures[s.ID]:
+	case d.isUnreadable(s.ID):
 		r.Missing++
 	case stays && s.State.Readable():
 		r.OnSystem++

@@ -17,6 +17,8 @@ type Window struct {
 	UsableSince time.Time
 	// HoldsFrom is when UsableSince will be Length ago; zero if it already is.
 	HoldsFrom time.Time
+	// Break is set if that is why no earlier backup is usable.
+	Break BreakCause
 }
 
 // WindowOf returns the state of a rule's recovery window: for a group, that of its worst member.
@@ -49,7 +51,11 @@ func (d *decider) window() Window {
 	if why, _, _ := d.windowObstacle(d.rule); why != "" || d.MayHideSegments() {
 		return w
 	}
-	for _, p := range points[max(d.Backups.cutoffAt(w.Length).first, d.firstUsablePoint(points)):] {
+	first := max(d.Backups.cutoffAt(w.Length).first, d.firstUsablePoint(points))
+	if at, cause := d.Backups.Loss.lastBreak(); at.After(begin) && d.firstAfterBreak(points) >= first {
+		w.Break = cause
+	}
+	for _, p := range points[max(first, d.firstAfterBreak(points)):] {
 		if p.At.After(now) { // a clock was wrong
 			continue
 		}
@@ -81,7 +87,7 @@ func (d *decider) lastGap() int {
 
 func (d *decider) isGap(i int) bool {
 	s := &d.Segments[i]
-	if d.readFailures[s.ID] {
+	if d.isUnreadable(s.ID) {
 		return true
 	}
 	if s.State.Readable() || !s.hasEntries() {
@@ -107,7 +113,7 @@ func (d *decider) firstUsablePoint(points []BackupPoint) int {
 // oldest first. It leaves out those before a gap, which no recovery could cross.
 func (inv Inventory) StoredWindow() []Segment {
 	d := newDecider(inv, RetentionRule{})
-	clear(d.readFailures) // an operator must be able to try again
+	clear(d.unreadable) // an operator must be able to try again
 	from := inv.Backups.NeededFrom()
 	var stored []Segment
 	for _, s := range inv.Segments[d.lastGap()+1:] {
@@ -127,11 +133,11 @@ func (inv Inventory) WindowGap() (lost, next SegmentID, isLost bool) {
 	if window == 0 || d.MayHideSegments() || gap+1 == len(inv.Segments) || inv.Segments[gap+1].State.IsExtra() {
 		return SegmentID{}, SegmentID{}, false
 	}
-	point, isBroken := d.brokenPromise(gap)
-	if !isBroken {
+	found := d.gapInWindow()
+	if found.IsZero() {
 		return SegmentID{}, SegmentID{}, false
 	}
-	lost = SegmentID{QueueManager: inv.QueueManager, Library: point.Library, Name: point.Segment}
+	lost = SegmentID{QueueManager: inv.QueueManager, Library: found.Point.Library, Name: found.Segment}
 	if gap >= 0 {
 		lost = inv.Segments[gap].ID
 	}
@@ -148,7 +154,7 @@ func (inv Inventory) UsableWith(restored []SegmentID) time.Time {
 		d.copies[id] = Copy{Segment: id}
 	}
 	points := inv.Backups.Past
-	if first := d.firstUsablePoint(points); first < len(points) {
+	if first := max(d.firstUsablePoint(points), d.firstAfterBreak(points)); first < len(points) {
 		return points[first].At
 	}
 	return time.Time{}
@@ -212,10 +218,11 @@ func (inv Inventory) WindowLoss(window time.Duration) (finding.Finding, bool) {
 // oldest backup that is still usable; see [finding.Finding.IsLossWithin].
 func (d *decider) windowLoss() (finding.Finding, bool) {
 	gap := d.lastGap()
-	point, isBroken := d.brokenPromise(gap)
-	if !isBroken {
+	found := d.gapInWindow()
+	if found.IsZero() {
 		return finding.Finding{}, false
 	}
+	point := found.Point
 	what := "the log before " + d.Segments[0].ID.String()
 	if gap >= 0 {
 		what = d.forMessage(gap).ID.String()
@@ -224,7 +231,15 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 	}
 	why := "can be read neither on the system nor in a store"
 	page := "docs/guides/backups.md#if-log-is-lost"
-	if gap >= 0 && d.readFailures[d.Segments[gap].ID] {
+	var known KnownSegment
+	if gap >= 0 {
+		known = d.unreadable[d.Segments[gap].ID]
+	}
+	switch {
+	case known.IsChanged():
+		why = known.describeChange()
+		page = changedExtentPage
+	case known.HasReadFailure():
 		why = "MQ has reported that it could not read it"
 		page = "docs/will-not-start.md#if-mq-cannot-read-a-segment"
 	}
@@ -238,6 +253,9 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 		what, humanize.Duration(d.rule.RecoveryWindow), why, point.At.UTC().Format(time.RFC3339)).
 		WithMeasurement(usableFor.Truncate(time.Second).Seconds(), finding.Seconds).
 		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see %s.", page)
+	if known.IsChanged() && d.hasGoodCopy(known) {
+		f = f.WithRemedy("%s", d.replaceWithCopy(known))
+	}
 	f = f.About(finding.RecoveryWindow)
 	f.BlocksDeletion = false
 	if d.SegmentKind == LogDataSets {
@@ -246,9 +264,9 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 	return f, true
 }
 
-// brokenPromise returns the newest promised point in the window whose log is incomplete. gap is
-// the result of lastGap.
-func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
+// brokenPromise returns the gap of the newest promised point in the window whose log is incomplete, without
+// its segment, or the zero value. gap is the result of lastGap.
+func (d *decider) brokenPromise(gap int) Gap {
 	history := d.Backups
 	begin := history.Now.Add(-d.rule.RecoveryWindow)
 	giveUp, _ := history.lastGiveUp()
@@ -257,8 +275,12 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 		if !p.Promised || p.At.Before(history.ReleasedElsewhere) {
 			continue
 		}
+		broken := Gap{Point: p, Until: history.Now}
+		if i+1 < len(points) {
+			broken.Until = points[i+1].At
+		}
 		if p.At.After(begin) {
-			return p, true
+			return broken
 		}
 		if i+1 == len(points) || !points[i+1].At.After(begin) {
 			continue
@@ -271,9 +293,12 @@ func (d *decider) brokenPromise(gap int) (BackupPoint, bool) {
 		wasReleased := history.ReleasedBefore.After(p.At) && !history.ReleasedBefore.After(points[i+1].At)
 		mayBeReleased := wasReleased || missedRuns && d.endedBeforeWindow(gap)
 		isKeptByAll := gap >= 0 && d.Segments[gap].To >= points[i+1].KeepFrom
-		return p, isKeptByAll || !mayBeReleased
+		if isKeptByAll || !mayBeReleased {
+			return broken
+		}
+		break
 	}
-	return BackupPoint{}, false
+	return Gap{}
 }
 
 // endedBeforeWindow reports whether the BSDS shows that segment i was complete before the window

@@ -65,11 +65,14 @@ func (h *faultyHost) ReadFile(_ context.Context, name string) ([]byte, error) {
 }
 
 func (h *faultyHost) WriteFile(_ context.Context, name string, _ []byte) error { return h.fault(name) }
-func (h *faultyHost) OpenDir(context.Context, string) (connect.Dir, error)     { return h, h.fault() }
-func (h *faultyHost) Verify(context.Context, string) error                     { return h.fault() }
-func (h *faultyHost) Sync(context.Context) error                               { return h.fault("sync") }
-func (h *faultyHost) Discard(context.Context, string) error                    { return h.fault() }
-func (*faultyHost) Close() error                                               { return nil }
+func (h *faultyHost) Checksum(context.Context, string, connect.Pace) (connect.Checksum, error) {
+	return connect.Checksum{}, h.fault()
+}
+func (h *faultyHost) OpenDir(context.Context, string) (connect.Dir, error) { return h, h.fault() }
+func (h *faultyHost) Verify(context.Context, string) error                 { return h.fault() }
+func (h *faultyHost) Sync(context.Context) error                           { return h.fault("sync") }
+func (h *faultyHost) Discard(context.Context, string) error                { return h.fault() }
+func (*faultyHost) Close() error                                           { return nil }
 
 func (h *faultyHost) Open(context.Context, string) (connect.Content, error) {
 	return connect.Content{}, h.fault()

@@ -421,6 +421,16 @@ func (e Env) writeSidecar(ctx context.Context, target mq.Target, update func(*le
 	// On IBM i, restoring the data brings back an older file. The hold that precedes such
 	// a recovery saves the entries here, and lifting it writes them again.
 	e.AdoptSidecar(ctx, target, sidecar)
+	sameLog, err := e.SameLog(ctx, target.Name)
+	if err != nil {
+		return err
+	}
+	targets := append([]string{target.Name}, sameLog...)
+	loss, err := e.Ledger.Loss(ctx, targets...)
+	if err != nil {
+		return err
+	}
+	sidecar.Loss = sidecar.Loss.Merge(loss, time.Time{})
 	if update != nil {
 		update(&sidecar)
 	}
@@ -436,11 +446,32 @@ func (e Env) writeSidecar(ctx context.Context, target mq.Target, update func(*le
 	if err != nil || bytes.Equal(content, old) || old == nil && ledger.IsEmptySidecar(content) {
 		return err
 	}
+	// A file that shows a restore of the log keeps its stamp, until an apply has recorded that restore.
+	newer, err := e.Ledger.WrittenAfter(ctx, sidecar.Stamp, targets...)
+	if err != nil {
+		return err
+	}
+	isStamped := sidecar.Lineage != "" && newer.IsZero()
+	if isStamped {
+		sidecar.Stamp = sidecar.Stamp.Next(now)
+	}
+	content, err = sidecar.Encode(now)
+	if err != nil {
+		return err
+	}
 	writer, err := e.Gate.Writer(ctx, target, drivers.For(target))
 	if err != nil {
 		return err
 	}
-	return errors.Join(writer.WriteSidecar(ctx, target.ManagerName(), content), writer.Close())
+	if err := errors.Join(writer.WriteSidecar(ctx, target.ManagerName(), content), writer.Close()); err != nil {
+		return err
+	}
+	if isStamped && e.Ledger != nil {
+		if err := e.Ledger.RecordStamp(context.WithoutCancel(ctx), target.Name, sidecar.Stamp); err != nil {
+			e.Log.Debug("cannot record the stamp of the file beside the log", "target", target.Name, "err", err) // the run reports the ledger
+		}
+	}
+	return nil
 }
 
 // NotShared returns the warning for an error from [Env.WriteSidecar].

@@ -25,11 +25,15 @@ func (jr *journalReader) setPresentBackupPoint(index int) {
 // locateBackupPoints returns the past points of this journal, with the timeline's index plus one
 // as the position. That is 0 for a receiver that is gone.
 func (jr *journalReader) locateBackupPoints(timeline []slot) []recovery.BackupPoint {
+	return recovery.OrderGiveUps(jr.locateInTimeline(timeline, jr.Inventory.Backups.Past), jr.Inventory.Backups.Now)
+}
+
+func (jr *journalReader) locateInTimeline(timeline []slot, points []recovery.BackupPoint) []recovery.BackupPoint {
 	if jr.state.Reverted {
 		return nil
 	}
 	var located []recovery.BackupPoint
-	for _, p := range jr.Inventory.Backups.Past {
+	for _, p := range points {
 		i := findSlot(timeline, recoveryPoint{library: p.Library, name: p.Segment})
 		mayBeSame := SameManager(p.Lineage, jr.Inventory.Incarnation) != recovery.Different // a point in doubt keeps its log
 		if mayBeSame && (i < 0 || !jr.isOtherReceiver(timeline[i], p)) {
@@ -38,7 +42,7 @@ func (jr *journalReader) locateBackupPoints(timeline []slot) []recovery.BackupPo
 			located = append(located, p)
 		}
 	}
-	return recovery.OrderGiveUps(located, jr.Inventory.Backups.Now)
+	return located
 }
 
 // isOtherReceiver reports whether a slot has only the name of a point's receiver.

@@ -74,6 +74,9 @@ func (jr *journalReader) buildInventory() {
 	jr.AddHolds()
 	jr.addEmptyReceivers()
 	inv.Backups.Past = jr.locateBackupPoints(timeline[dropped:])
+	inv.Backups.LocateGap(func(points []recovery.BackupPoint) []recovery.BackupPoint {
+		return jr.locateInTimeline(timeline[dropped:], points)
+	})
 	jr.setPresentBackupPoint(oldestIndex(pointSlots) - dropped)
 }
 

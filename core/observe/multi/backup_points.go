@@ -29,8 +29,14 @@ func (r *logReader) setPresentBackupPoint() {
 
 // locateBackupPoints sets the positions of the past points, and drops those of other logs.
 func (r *logReader) locateBackupPoints() {
+	history := &r.Inventory.Backups
+	history.Past = recovery.OrderGiveUps(r.locate(history.Past), history.Now)
+	history.LocateGap(r.locate)
+}
+
+func (r *logReader) locate(points []recovery.BackupPoint) []recovery.BackupPoint {
 	var located []recovery.BackupPoint
-	for _, p := range r.Inventory.Backups.Past {
+	for _, p := range points {
 		_, number, err := mq.ParseExtent(p.Segment)
 		offset := r.offsetOf(number)
 		isSameLog := p.Lineage == r.incarnation.lineage()
@@ -43,7 +49,7 @@ func (r *logReader) locateBackupPoints() {
 			located = append(located, p)
 		}
 	}
-	r.Inventory.Backups.Past = recovery.OrderGiveUps(located, r.Inventory.Backups.Now)
+	return located
 }
 
 // isRewritten reports whether the extent before a point has changed since. The log may then have

@@ -89,6 +89,7 @@ func (r *logReader) parseRecoveryMessages(log []byte) (messages []observe.Recove
 		m := observe.RecoveryMessage{Kind: kind, At: mq.Timestamp{Time: r.timeOf(record)}, Text: record.Text}
 		if kind == observe.SegmentNotRead || kind == observe.SegmentCorrupt {
 			m.Segment, m.IsUnnamed = r.failedExtent(m)
+			m.MayBeOfStart = record.Meaning() == errlog.LogUnavailable
 		}
 		messages = append(messages, m)
 	}

@@ -52,6 +52,7 @@ func (r *logReader) buildInventory() {
 	r.checkNeededAreRegular(oldest, newest)
 	r.reportUnusableCopies(oldest, newest)
 	r.AddHolds()
+	r.reviewChangedExtents()
 	r.setPresentBackupPoint()
 	r.facts.Extents = r.listed
 	if len(extents) < len(r.listed) {

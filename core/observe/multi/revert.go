@@ -30,7 +30,7 @@ func (r *logReader) detectRevert(extents []extentAtOffset) {
 		oldest = min(extents[0].offset, 0)
 	}
 	forked := r.incarnation.fork(timeline{r.Observed.UTC().Format(timelineLayout), mq.WrapExtentNumber(r.origin + oldest)})
-	if r.reportPointsMovedBack() || r.reportRevertShownByCopies(oldest) {
+	if r.reportPointsMovedBack() || r.reportRevertShownByCopies(oldest) || r.reportOlderFile() {
 		r.facts.Reverted = true
 		r.incarnation = forked
 	}
@@ -53,6 +53,19 @@ func (r *logReader) reportPointsMovedBack() bool {
 		}
 	}
 	return found
+}
+
+// reportOlderFile reports whether the file beside the log has gone back, and adds a finding if so. That
+// shows a restore even after MQ has passed the old extent numbers.
+//
+// A stopped queue manager does not count, because an operator may be about to add the later extents.
+func (r *logReader) reportOlderFile() bool {
+	if r.FileLastWritten.IsZero() || !r.isRunning || r.Inventory.IsReplicated {
+		return false
+	}
+	r.AddFinding(finding.RecoveryPointWentBack, "mqhk.json beside the log is older than the file that mqhk wrote there at %s: the log was restored from a backup",
+		r.FileLastWritten.UTC().Format(time.RFC3339))
+	return true
 }
 
 // lastSeen returns the latest earlier observation of a recovery point of this log, and

@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/account"
+	"github.com/mqhk/mqhk/agent/run/internal/cycle"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -149,37 +150,6 @@ func (c Checker) verifyStored(ctx context.Context, entry store.Entry) error {
 	return c.Backends[entry.Copy.Store].Verify(ctx, entry.Copy)
 }
 
-// Each needed copy is read within maxUnverified. Applies aim to read all of them in
-// verificationCycle, which leaves time for a weekend without runs.
-const (
-	maxUnverified     = 7 * 24 * time.Hour
-	verificationCycle = 4 * 24 * time.Hour
-	minUnverified     = 20 * time.Hour // keeps frequent applies from reading a copy twice a day
-)
-
-// dueForVerification returns the copies to read now, least recently verified first: the
-// share of a cycle that has passed since the last verification, and all that would be
-// overdue at the next apply, assuming that it follows after the same interval.
-func dueForVerification(copies []store.Entry, now time.Time) []store.Entry {
-	age := func(e store.Entry) time.Duration {
-		if e.Manifest.Verified.After(now) { // a clock was wrong, so the age is unknown
-			return maxUnverified
-		}
-		return min(now.Sub(e.Manifest.Verified), maxUnverified)
-	}
-	slices.SortStableFunc(copies, func(a, b store.Entry) int {
-		return cmp.Or(cmp.Compare(age(b), age(a)), a.Manifest.Verified.Compare(b.Manifest.Verified))
-	})
-	for i, entry := range copies {
-		interval := age(copies[len(copies)-1])
-		isInShare := float64(i)/float64(len(copies)) < float64(interval)/float64(verificationCycle) && age(entry) >= minUnverified
-		if !isInShare && age(entry) < min(verificationCycle, maxUnverified-interval) {
-			return copies[:i]
-		}
-	}
-	return copies
-}
-
 // Needed are the copies that a log needs, as far as the run is to read them.
 type Needed struct {
 	entries []store.Entry
@@ -239,7 +209,7 @@ func selectNeeded(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 func (c Checker) Verify(ctx context.Context, needed *Needed, mayCompare bool, now time.Time) []finding.Finding {
 	comparison := extentComparison{Checker: c}
 	defer comparison.close()
-	findings := c.readCopies(ctx, dueForVerification(needed.entries, now), func(entry store.Entry) error {
+	findings := c.readCopies(ctx, cycle.Due(needed.entries, func(e store.Entry) time.Time { return e.Manifest.Verified }, now), func(entry store.Entry) error {
 		if err := c.verifyStored(ctx, entry); err != nil {
 			return err
 		}
@@ -268,7 +238,7 @@ func (c Checker) setVerified(ctx context.Context, stored recovery.Copy, at time.
 }
 
 // overdueCopies returns the needed copies if one of them has not been read within
-// maxUnverified, for example because of a change freeze.
+// [cycle.MaxAge], for example because of a change freeze.
 func (c Checker) overdueCopies(ctx context.Context, snap snapshot.Snapshot) []store.Entry {
 	target := c.Task.Target
 	if len(snap.Inventories[0].Copies) == 0 || !c.Gate.HasAgentState(target) {
@@ -277,7 +247,7 @@ func (c Checker) overdueCopies(ctx context.Context, snap snapshot.Snapshot) []st
 	// After an error, the times are zero and the copies are read.
 	now, _ := c.AgentTime(ctx, target)
 	watch, _ := c.Ledger.Watch(ctx, target.Name)
-	isOld := func(read time.Time) bool { return read.IsZero() || now.Sub(read).Abs() >= maxUnverified }
+	isOld := func(read time.Time) bool { return read.IsZero() || now.Sub(read).Abs() >= cycle.MaxAge }
 	if !isOld(watch.CopiesRead) {
 		return nil
 	}

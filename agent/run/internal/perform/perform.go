@@ -92,7 +92,8 @@ type Result struct {
 	// Warnings are the parts that failed of an action that is otherwise done.
 	Warnings []error
 
-	copying Copying // of an archive action
+	copying   Copying // of an archive action
+	isChanged bool    // its extent differs from its checksum
 	// mayBeRunning is set for a pending command of an earlier run that needs no person yet: it is within its
 	// timeout, and either records media images or is shown as running by the target.
 	mayBeRunning bool
@@ -133,6 +134,7 @@ type Round struct {
 // Perform has the guard check the actions again on a new snapshot, and performs them in the order
 // of their dependencies. It returns the outcome of each, also with an error.
 func (p *Performer) Perform(ctx context.Context, round Round) (Outcomes, error) {
+	p.segments.checksums = nil // an earlier round may have found a changed extent
 	s := newSchedule(p.target, round.Approved.Actions())
 	err := p.performRound(ctx, round, s)
 	if err != nil && operation.CutShortBy(ctx) != "" {

@@ -18,6 +18,17 @@ const deletesPerSync = 4 * ledger.MaxBatch
 // Outcomes has the outcome of each approved action, by its ID.
 type Outcomes map[string]Outcome
 
+// HasChangedExtent reports whether an extent was not copied, because it differs from its checksum. The
+// next plan knows that, and so can go on without it.
+func (o Outcomes) HasChangedExtent() bool {
+	for _, outcome := range o {
+		if slices.ContainsFunc(outcome, func(r Repeated) bool { return r.isChanged }) {
+			return true
+		}
+	}
+	return false
+}
+
 // Outcome has the results of one approved action, in their order. There are several only if it is
 // a range of deletes that did not all end alike.
 type Outcome []Repeated

@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/extentcheck"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
@@ -30,9 +31,10 @@ type segments struct {
 	verifiedAt  map[recovery.SegmentID]time.Time // see [guard.Progress]
 	deleted     []sdk.Action                     // the deletes of all rounds that are done
 	copying     Copying
-	jobSize     int           // see resizeJobs
-	jobOverhead time.Duration // likewise
-	stopReason  string        // why the task deletes nothing more; empty if it continues
+	checksums   *extentcheck.Expected // nil until the first copy of a round
+	jobSize     int                   // see resizeJobs
+	jobOverhead time.Duration         // likewise
+	stopReason  string                // why the task deletes nothing more; empty if it continues
 }
 
 func newSegments(t *target) *segments {
@@ -411,6 +413,12 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 	if !snap.SegmentsAreFiles() || s.mayLackRoom(ctx, log, actions, reserve) {
 		actions = actions[:1]
 	}
+	if s.checksums == nil {
+		s.checksums, err = extentcheck.Checker{Env: s.Env, Target: s.Task.Target}.Expected(ctx, extentcheck.LogOf(snap))
+		if err != nil {
+			return nil, err
+		}
+	}
 	results, err := s.perform(ctx, change{
 		actions: actions,
 		act: func(ctx context.Context) ([]Result, error) {
@@ -450,6 +458,9 @@ func (s *segments) archiveOne(ctx context.Context, snap snapshot.Snapshot, actio
 	stored, err := s.copyToStore(ctx, snap, action, reserve, meter)
 	if err != nil && isCopyAbandoned(ctx) {
 		return resultf(sdk.Skipped, "not copied: %v", context.Cause(ctx))
+	}
+	if errors.Is(err, extentcheck.ErrChanged) {
+		return Result{Result: resultf(sdk.Skipped, "not copied: %v", extentcheck.ErrChanged).Result, isChanged: true}
 	}
 	if errors.Is(err, store.ErrFull) {
 		return Result{Result: resultf(sdk.Skipped, "not copied: %s", oneLine(err)).Result, copying: StoreFull}
@@ -535,7 +546,7 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 	}
 	copyCtx, cancelCopy := copyContext(ctx, timeout)
 	defer cancelCopy()
-	return backend.Put(copyCtx, segment, metadata, item.Reader(buffered))
+	return backend.Put(copyCtx, segment, metadata, item.Reader(s.checksums.Reader(ctx, action.Segment.Name, content.Bytes, buffered)))
 }
 
 // archivesAtOnce returns the most steps that [segments.archive] takes.

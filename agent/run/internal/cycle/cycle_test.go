@@ -1,11 +1,9 @@
-package copycheck
+package cycle
 
 import (
 	"fmt"
 	"testing"
 	"time"
-
-	"github.com/mqhk/mqhk/agent/store"
 )
 
 func TestEachCopyIsVerifiedWithinAWeek(t *testing.T) {
@@ -21,19 +19,19 @@ func TestEachCopyIsVerifiedWithinAWeek(t *testing.T) {
 		{[]time.Duration{7 * day}, count},
 	} {
 		now := time.Date(2026, 1, 5, 2, 0, 0, 0, time.UTC)
-		copies := make([]store.Entry, count)
+		copies := make([]time.Time, count)
 		for i := range copies {
-			copies[i].Manifest.Verified = now
+			copies[i] = now
 		}
 		for run := range 300 {
 			now = now.Add(test.intervals[run%len(test.intervals)])
 			name := fmt.Sprintf("intervals %v, run %d", test.intervals, run)
-			due := dueForVerification(copies, now)
-			if age := now.Sub(copies[0].Manifest.Verified); age > maxUnverified || len(due) > test.maxPerRun {
+			due := Due(copies, itself, now)
+			if age := now.Sub(copies[0]); age > MaxAge || len(due) > test.maxPerRun {
 				t.Fatalf("%s: %d copies are due, and the oldest was verified %s ago", name, len(due), age)
 			}
 			for i := range due {
-				due[i].Manifest.Verified = now
+				due[i] = now
 			}
 		}
 	}
@@ -41,8 +39,10 @@ func TestEachCopyIsVerifiedWithinAWeek(t *testing.T) {
 
 func TestVerificationInTheFutureDoesNotCount(t *testing.T) {
 	now := time.Now()
-	copies := []store.Entry{{Manifest: store.Manifest{Verified: now}}, {Manifest: store.Manifest{Verified: now.Add(time.Hour)}}}
-	if due := dueForVerification(copies, now); len(due) != 1 || !due[0].Manifest.Verified.After(now) {
+	copies := []time.Time{now, now.Add(time.Hour)}
+	if due := Due(copies, itself, now); len(due) != 1 || !due[0].After(now) {
 		t.Errorf("due: %+v", due)
 	}
 }
+
+func itself(verified time.Time) time.Time { return verified }

@@ -1,0 +1,173 @@
+package recovery
+
+import (
+	"slices"
+	"time"
+)
+
+// Loss says from where no backup of a log is usable, and why. The log itself may stop showing that, and
+// a host that takes it over has not seen the earlier runs. So the ledger keeps a Loss for each log, and
+// so does the file beside it.
+//
+// A Loss changes only what mqhk reports. It never permits a deletion.
+type Loss struct {
+	// RestoredAt is when a run last found that the log had gone back to an older state.
+	RestoredAt time.Time `json:"restored_at,omitzero"`
+	// StartFailedAt is when a start last failed for lack of log, without naming the segment (AMQ7017).
+	StartFailedAt time.Time `json:"start_failed_at,omitzero"`
+	// Gap and Unreadable end when their segment is good again, or when no backup needs it any more.
+	Gap Gap `json:"gap,omitzero"`
+	// Unreadable is the newest segment whose content is known to be bad.
+	Unreadable KnownSegment `json:"unreadable,omitzero"`
+}
+
+// Gap is the newest segment that a promised backup has lost.
+type Gap struct {
+	Segment string `json:"segment"`
+	// Point is that of the newest backups that need the segment, and Until is when the next point follows.
+	Point BackupPoint `json:"point"`
+	Until time.Time   `json:"until"`
+}
+
+// IsZero reports whether there is no gap.
+func (g Gap) IsZero() bool { return g.Until.IsZero() }
+
+// BreakCause says why no backup from before a time is usable, although no segment is known to be lost.
+type BreakCause string
+
+// The values of BreakCause.
+const (
+	LogRestored BreakCause = "log-restored"
+	StartFailed BreakCause = "start-failed"
+)
+
+// lastBreak returns the time before which no backup is usable, and why. It is zero if there is none.
+func (l Loss) lastBreak() (time.Time, BreakCause) {
+	if l.StartFailedAt.After(l.RestoredAt) {
+		return l.StartFailedAt, StartFailed
+	}
+	return l.RestoredAt, LogRestored
+}
+
+// Merge returns the loss that gives up most. A time after now is from a wrong clock, and counts as now.
+func (l Loss) Merge(other Loss, now time.Time) Loss {
+	latest := func(a, b time.Time) time.Time {
+		if t := later(a, b); now.IsZero() || !t.After(now) {
+			return t.UTC()
+		}
+		return now.UTC()
+	}
+	l.RestoredAt = latest(l.RestoredAt, other.RestoredAt)
+	l.StartFailedAt = latest(l.StartFailedAt, other.StartFailedAt)
+	if other.Gap.Until.After(l.Gap.Until) {
+		l.Gap = other.Gap
+	}
+	l.Gap.Until = latest(l.Gap.Until, time.Time{})
+	if other.Unreadable.At.After(l.Unreadable.At) {
+		l.Unreadable = other.Unreadable
+	}
+	return l
+}
+
+// UpdatedBy returns the loss as an observation leaves it. A doubtful observation can add to it, but ends
+// nothing. window is the longest recovery window that binds.
+func (l Loss) UpdatedBy(inv Inventory, window time.Duration) Loss {
+	seen := inv.Backups.Loss
+	seen.Gap = Gap{}
+	if !inv.MayHideSegments() && inv.SegmentKind != LogDataSets { // the hosts of z/OS share their backup points
+		d := newDecider(inv, RetentionRule{RecoveryWindow: max(window, inv.Backups.Cutoff(inv.Backups.Longest).Window)})
+		seen.Gap = d.gapInWindow()
+		seen.Unreadable = d.newestUnreadable()
+	}
+	if inv.CanRecordPoints() && !inv.MayHideSegments() {
+		l.Gap = Gap{}
+		l.Unreadable = KnownSegment{}
+	}
+	return l.Merge(seen, inv.Backups.Now)
+}
+
+// firstAfterBreak returns the index of the first point whose backups are usable after the last break.
+func (d *decider) firstAfterBreak(points []BackupPoint) int {
+	at, _ := d.Backups.Loss.lastBreak()
+	for i, p := range slices.Backward(points) {
+		if p.At.Before(at) && p.At.Before(d.Backups.Now) {
+			return i + 1
+		}
+	}
+	return 0
+}
+
+// gapInWindow returns the gap that the backups of the rule's window have, or the zero value. The points
+// of this ledger may show it, or else the loss that another host has recorded.
+func (d *decider) gapInWindow() Gap {
+	if d.rule.RecoveryWindow <= 0 {
+		return Gap{}
+	}
+	last := d.lastGap()
+	gap := d.brokenPromise(last)
+	if known := d.Backups.Loss.Gap; known.Point.At.After(gap.Point.At) && d.isStillOpen(known) {
+		gap = known
+	}
+	if !gap.IsZero() {
+		gap.Segment = gap.Point.Segment
+		if last >= 0 {
+			gap.Segment = d.Segments[last].ID.Name
+		}
+	}
+	return gap
+}
+
+// isStillOpen reports whether the backups of a known gap are inside the window, still lack log, and have
+// not been given up.
+func (d *decider) isStillOpen(gap Gap) bool {
+	history := d.Backups
+	isWhole := func(p BackupPoint) bool { return d.firstUsablePoint([]BackupPoint{p}) == 0 }
+	giveUp, hasGiveUp := history.lastGiveUp()
+	isGivenUp := hasGiveUp && isWhole(history.Past[giveUp]) || gap.Point.At.Before(later(history.ReleasedElsewhere, history.Loss.RestoredAt))
+	return gap.Until.After(history.Now.Add(-d.rule.RecoveryWindow)) && !isWhole(gap.Point) && !isGivenUp
+}
+
+// newestUnreadable returns the value of [Loss.Unreadable].
+func (d *decider) newestUnreadable() KnownSegment {
+	for i, s := range slices.Backward(d.Segments) {
+		if k, ok := d.unreadable[s.ID]; ok {
+			return k
+		}
+		if s.State != Damaged || !d.isGap(i) {
+			continue
+		}
+		// Another host would delete a damaged receiver, but only reports one that could not be read.
+		for _, k := range d.Known {
+			if k.DamagedAt != "" && k.Segment == s.ID.Name {
+				return KnownSegment{At: k.At, Library: k.Library, Segment: k.Segment, FailedAt: k.DamagedAt}
+			}
+		}
+	}
+	return KnownSegment{}
+}
+
+// AddUnreadableTo returns the known segments of a ledger with the unreadable segment of the loss, unless
+// that ledger has its own knowledge of the fault.
+func (l Loss) AddUnreadableTo(known []KnownSegment) []KnownSegment {
+	isKnown := func(k KnownSegment) bool {
+		return k.IsSame(l.Unreadable) || k.DamagedAt != "" && k.Segment == l.Unreadable.Segment
+	}
+	if !l.Unreadable.IsUnreadable() || slices.ContainsFunc(known, isKnown) {
+		return known
+	}
+	return append(known, l.Unreadable)
+}
+
+// LocateGap finds the point of the known gap with the function by which an observer locates all points.
+// The gap ends if locate drops its point as one of another log.
+func (h *BackupHistory) LocateGap(locate func([]BackupPoint) []BackupPoint) {
+	if h.Loss.Gap.IsZero() {
+		return
+	}
+	located := locate([]BackupPoint{h.Loss.Gap.Point})
+	if len(located) == 0 {
+		h.Loss.Gap = Gap{}
+		return
+	}
+	h.Loss.Gap.Point = located[0]
+}
