@@ -21,6 +21,9 @@ import (
 // rewrites the audit log, so every reader of a record, except the verification, goes through here.
 func (l *Ledger) convertRecord(ctx context.Context, stored storedRecord) (record.Record, error) {
 	rec := stored.Record
+	if stored.LedgerVersion < 13 {
+		correctAbsentSegments(&rec)
+	}
 	if stored.LedgerVersion >= 10 {
 		return rec, nil
 	}
@@ -46,6 +49,25 @@ func (l *Ledger) convertRecord(ctx context.Context, stored storedRecord) (record
 	}
 	rec.Run.User = user
 	return rec, nil
+}
+
+// correctAbsentSegments converts a record of up to 0.6.0. It has the verdict "keep" also for a segment that
+// is not on the system, and a dry run counts such a segment as kept.
+func correctAbsentSegments(rec *record.Record) {
+	for i := range rec.Targets {
+		t := &rec.Targets[i]
+		for k := range t.Segments {
+			s := &t.Segments[k]
+			if s.State != recovery.Absent.String() || s.Verdict != recovery.Keep.String() {
+				continue
+			}
+			s.Verdict = record.VerdictAbsent
+			if rec.IsDryRun(*t) {
+				t.Totals.Keep--
+			}
+		}
+	}
+	rec.SumTotals()
 }
 
 // userOfLease returns the user of a run of 0.1.0, which has recorded that only as the holder of its leases.

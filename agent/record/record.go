@@ -307,6 +307,7 @@ type Scenario struct {
 //   - defer: no recovery needs it on the system, but something else prevents deletion
 //   - archived: needed, and only in a store
 //   - lost: needed, and neither on the system nor in a store
+//   - absent: not on the system, for example because an earlier run has deleted it; no total counts it
 //
 // The states are:
 //   - current: being written
@@ -358,6 +359,18 @@ type Segment struct {
 
 	Result       Result `json:"result,omitempty"`         // one of the results above; absent in a dry run
 	CopyIsNeeded bool   `json:"copy_is_needed,omitempty"` // it has left the system in this apply, and a recovery would need its copy
+}
+
+// VerdictAbsent is the verdict of a segment that is not on the system, unless it is archived or lost.
+const VerdictAbsent = "absent"
+
+// VerdictOf returns the verdict that a record has for a decision about a segment. The retention rule
+// says [recovery.Keep] whenever there is nothing to do, but only a segment on the system can be kept.
+func VerdictOf(kind recovery.VerdictKind, state recovery.State) string {
+	if kind == recovery.Keep && state == recovery.Absent {
+		return VerdictAbsent
+	}
+	return kind.String()
 }
 
 // Object is an item in the plan other than a log segment.

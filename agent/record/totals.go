@@ -46,7 +46,7 @@ type Totals struct {
 	Segments   int   `json:"segments"`    // on the system; in an apply, at any time during it
 	Delete     int   `json:"delete"`      // eligible for deletion or, in an apply, deleted; including those archived first
 	Archive    int   `json:"archive"`     // to be archived or migrated, whether or not then deleted; in an apply, those that were
-	Keep       int   `json:"keep"`        // needed for recovery, or retained by a setting such as keep-newest
+	Keep       int   `json:"keep"`        // on the system, and needed for recovery or retained by a setting such as keep-newest
 	Defer      int   `json:"defer"`       // not needed, but its deletion is deferred
 	Archived   int   `json:"archived"`    // needed and only in a store
 	Lost       int   `json:"lost"`        // needed but neither on the system nor in a store

@@ -60,8 +60,7 @@ func (r segmentRange) shortName() string {
 // count formats the number of segments. For missing ones it is a lower bound, because mqhk
 // may not know all of them.
 func (r segmentRange) count() string {
-	isAbsent := r[0].Verdict == string(record.Absent) || r[0].Verdict == recovery.Keep.String() && r[0].State == recovery.Absent.String()
-	if len(r) > 1 && (r[0].Verdict == recovery.Lost.String() || isAbsent) {
+	if len(r) > 1 && (r[0].Verdict == recovery.Lost.String() || r[0].Verdict == record.VerdictAbsent) {
 		return "at least " + strconv.Itoa(len(r))
 	}
 	return strconv.Itoa(len(r))
@@ -103,7 +102,7 @@ func verdictCell(verdict string) cell {
 		return styled(toneWarning, verdict)
 	case kind == recovery.Lost:
 		return styled(toneError, verdict)
-	case kind == recovery.Archived || kind == recovery.Archive:
+	case kind == recovery.Archived || kind == recovery.Archive || verdict == record.VerdictAbsent:
 		return styled(toneDim, verdict)
 	}
 	return styled(toneGood, verdict)
@@ -135,8 +134,6 @@ func segmentResults(plan record.Target, isDryRun bool) (segments []record.Segmen
 		switch {
 		case s.Result == record.Absent && s.Verdict == recovery.Archived.String(): // "archived" would mean by this apply
 			segments[i].Verdict = "in store only"
-		case s.Result == record.Absent && s.Verdict == recovery.Keep.String():
-			segments[i].Verdict = string(record.Absent)
 		case s.Result.IsRemovedByMQ(): // the plan's reason for keeping the segment no longer applies
 			segments[i].Reason = ""
 			segments[i].Explanation = "the queue manager no longer needed it"
@@ -166,7 +163,7 @@ var shortReasons = map[string]string{
 }
 
 // segmentSummary has one short row for each range. If there are too many to show, missing
-// segments come first and kept ones last.
+// segments that are needed come first, and kept and absent ones last.
 func segmentSummary(plan record.Target, isDryRun bool) table {
 	segments, heading := segmentResults(plan, isDryRun)
 	for i, s := range plan.Segments {
@@ -200,6 +197,8 @@ func rank(s record.Segment) int {
 		return -1
 	case s.Verdict == recovery.Keep.String() && s.Afterwards == "":
 		return 1
+	case s.Verdict == record.VerdictAbsent:
+		return 2
 	}
 	return 0
 }

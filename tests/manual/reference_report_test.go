@@ -38,7 +38,7 @@ var reportEnums = map[string]string{
 	"Guarantee.media_recovery": readinessWords,
 	"Guarantee.startup_damage": readinessWords,
 	"Scenario.state":           readinessWords,
-	"Segment.verdict":          "keep delete archive+delete archive defer archived lost",
+	"Segment.verdict":          "keep delete archive+delete archive defer archived lost absent",
 	"Segment.state":            "current online saved freed partial zeroed empty reuse absent unknown",
 	"Segment.afterwards":       "delete archive+delete migrate remove-by-mq",
 	"Action.outcome":           "planned done failed pending retry unknown skipped",

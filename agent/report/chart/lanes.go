@@ -57,7 +57,10 @@ func (l *Lanes) addBar(lane *Lane, from, to Percent, style Style, detail string)
 	}
 }
 
-var otherStyle = Style{"other", "other"}
+var (
+	otherStyle  = Style{"other", "other"}
+	absentStyle = Style{"absent", "not on the system"}
+)
 
 var verdictStyles = map[recovery.VerdictKind]Style{
 	recovery.Keep:          {"keep", "keep"},
@@ -91,6 +94,9 @@ var resultStyles = map[record.Result]Style{
 
 // styleOf returns the style of a segment's result or mark, or else that of its verdict.
 func styleOf(s record.Segment) Style {
+	if s.Verdict == record.VerdictAbsent {
+		return absentStyle
+	}
 	return cmp.Or(resultStyles[s.Result], removalStyles[s.Afterwards], verdictStyles[recovery.ParseVerdictKind(s.Verdict)], otherStyle)
 }
 
@@ -104,6 +110,7 @@ type Log struct {
 // for each segment that contains recovery points. Every segment has the same width. noun is
 // the platform's term for a segment. The first log must not be empty.
 func Timeline(title, noun string, logs []Log, points []record.Point) Lanes {
+	logs = withoutAbsentStart(logs, points)
 	segments := logs[0].Segments
 	l := Lanes{Title: title, First: segments[0].Name, Last: segments[len(segments)-1].Name}
 	for _, log := range logs {
@@ -125,11 +132,40 @@ func Timeline(title, noun string, logs []Log, points []record.Point) Lanes {
 	return l
 }
 
+// withoutAbsentStart leaves out the oldest segments while they are absent in all logs, and have no
+// recovery point. A BSDS lists up to 1,000 archive logs that are long gone, and they would fill the chart.
+func withoutAbsentStart(logs []Log, points []record.Point) []Log {
+	isShown := func(s record.Segment) bool {
+		hasPoint := slices.ContainsFunc(points, func(p record.Point) bool { return p.Segment == s.Name })
+		return s.Verdict != record.VerdictAbsent || hasPoint
+	}
+	first := len(logs[0].Segments)
+	for _, log := range logs {
+		first = min(first, max(slices.IndexFunc(log.Segments, isShown), 0))
+	}
+	var shortened []Log
+	for _, log := range logs {
+		shortened = append(shortened, Log{Name: log.Name, Segments: log.Segments[first:]})
+	}
+	return shortened
+}
+
+// describeLog counts the segments that were on the system when the run began.
+func describeLog(segments []record.Segment, noun string) string {
+	present := 0
+	for _, s := range segments {
+		if s.State != recovery.Absent.String() {
+			present++
+		}
+	}
+	return humanize.Count(present, noun)
+}
+
 // addLog adds a lane with one bar for each run of segments that have the same style.
 func (l *Lanes) addLog(log Log, noun string) {
 	total := len(log.Segments)
 	position := func(i int) Percent { return PercentOf(float64(i), float64(total)) }
-	lane := Lane{Name: log.Name, Note: humanize.Count(total, noun)}
+	lane := Lane{Name: log.Name, Note: describeLog(log.Segments, noun)}
 	from := 0
 	for i, s := range log.Segments {
 		if i+1 < total && styleOf(log.Segments[i+1]) == styleOf(s) {

@@ -49,7 +49,7 @@ func (s segment) id() recovery.SegmentID {
 func (s segment) record() record.Segment {
 	return record.Segment{
 		Name: s.name, Library: s.library, QueueManager: s.queueManager,
-		Verdict: s.verdict.Kind.String(), Reason: string(s.verdict.Reason), Explanation: s.verdict.Explanation,
+		Verdict: record.VerdictOf(s.verdict.Kind, s.state), Reason: string(s.verdict.Reason), Explanation: s.verdict.Explanation,
 		Bytes: s.bytes, State: s.state.String(), Opened: s.opened,
 	}
 }
@@ -296,8 +296,10 @@ func countVerdict(totals *record.Totals, s segment) {
 		totals.Archived++
 	case recovery.Lost:
 		totals.Lost++
-	default:
-		totals.Keep++
+	case recovery.Keep:
+		if s.state != recovery.Absent {
+			totals.Keep++
+		}
 	}
 	switch {
 	case s.isMigrated:

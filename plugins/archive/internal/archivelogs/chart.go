@@ -17,6 +17,9 @@ import (
 // archived or missing.
 const maxSpans = 60
 
+// spanGone is the state of log that is no longer there, and that nothing needs. The chart leaves it out.
+const spanGone sdk.SpanState = "gone"
+
 // charts returns one chart with two rows per member: the member's log over time, and the
 // part of it that recovery needs.
 func (p *planner) charts() []sdk.Chart {
@@ -55,11 +58,12 @@ func (p *planner) logRow(logIndex int) sdk.ChartRow {
 	log := &p.facts.Logs[logIndex]
 	pruned, _ := p.countDataSets(logIndex)
 	row := sdk.ChartRow{Kind: kindLog, Name: log.Member, Text: p.logCaption(pruned)}
+	needed := neededFrom(&p.decision.Managers[logIndex])
 	var previousStart recovery.Position
 	for k := range log.DataSets {
 		dataSet := &log.DataSets[k]
 		segment := &log.Inventory.Segments[k]
-		span := sdk.ChartSpan{From: p.localTime(dataSet.StartTime), To: p.localTime(dataSet.EndTime), State: p.spanState(dataSet, segment)}
+		span := sdk.ChartSpan{From: p.localTime(dataSet.StartTime), To: p.localTime(dataSet.EndTime), State: p.spanState(dataSet, segment, needed)}
 		n := len(row.Spans)
 		switch {
 		case span.From.IsZero(): // the data set cannot be placed on the time axis
@@ -71,8 +75,24 @@ func (p *planner) logRow(logIndex int) sdk.ChartRow {
 		previousStart = segment.From
 	}
 	row.Spans = mergeLastSpans(row.Spans)
+	row.Spans = slices.DeleteFunc(row.Spans, func(s sdk.ChartSpan) bool { return s.State == spanGone })
 	row.Spans = row.Spans[max(0, len(row.Spans)-maxSpans):]
 	return row
+}
+
+// neededFrom returns the position from which an absent log is a loss, because a recovery or a promised
+// backup needs it. The BSDS also lists the older logs that earlier runs have deleted.
+func neededFrom(m *recovery.ManagerDecision) recovery.Position {
+	from := recovery.AfterLog
+	for _, required := range m.Inventory.Required {
+		if required.Kind != recovery.Hold {
+			from = min(from, required.From)
+		}
+	}
+	if _, _, isLost := m.Inventory.WindowGap(); isLost {
+		from = min(from, m.Inventory.Backups.NeededFrom())
+	}
+	return from
 }
 
 // mergeLastSpans merges the last two spans if they have the same state.
@@ -87,9 +107,11 @@ func mergeLastSpans(spans []sdk.ChartSpan) []sdk.ChartSpan {
 
 // spanState returns the state in which the chart shows a data set. SpanExpiring marks an
 // archive log that recovery needs but that has expired or expires within a day.
-func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment) sdk.SpanState {
+func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment, neededFrom recovery.Position) sdk.SpanState {
 	now := p.group.Now.Time
 	switch expiry, hasExpiry := logmap.Expires(dataSet.Entry); {
+	case segment.State == recovery.Absent && segment.To < neededFrom:
+		return spanGone
 	case segment.State == recovery.Absent:
 		return sdk.SpanMissing
 	// An entry with Copy 0 stands for the active logs, and only active logs have a status.
@@ -104,7 +126,7 @@ func (p *planner) spanState(dataSet *archives.DataSet, segment *recovery.Segment
 // betterState returns the more available of two states; either copy is enough for
 // recovery.
 func betterState(a, b sdk.SpanState) sdk.SpanState {
-	order := []sdk.SpanState{sdk.SpanMissing, sdk.SpanExpiring, sdk.SpanArchive, sdk.SpanActive}
+	order := []sdk.SpanState{spanGone, sdk.SpanMissing, sdk.SpanExpiring, sdk.SpanArchive, sdk.SpanActive}
 	return slices.MaxFunc([]sdk.SpanState{a, b}, func(x, y sdk.SpanState) int {
 		return cmp.Compare(slices.Index(order, x), slices.Index(order, y))
 	})
