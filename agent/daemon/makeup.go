@@ -72,7 +72,7 @@ func needsMakeUp(apply record.Target) bool {
 
 // needsReview reports whether t stops only one apply, so that the next one would go ahead.
 func needsReview(t record.Target) bool {
-	return finding.Has(t.Findings, finding.FirstRun) || finding.Has(t.Findings, finding.RecoveryPointWentBack)
+	return t.IsFirstRun() || finding.Has(t.Findings, finding.RecoveryPointWentBack)
 }
 
 // noteMakeUp records, after a scheduled apply, whether it must be made up.

@@ -36,6 +36,7 @@ type Run struct {
 	SimulatedAt time.Time `json:"-"`
 	// HasPlannedChanges is set if a task that was only a dry run would change something.
 	HasPlannedChanges bool `json:"-"`
+	IsFirstRun        bool `json:"-"` // see [record.Record.IsFirstRun]
 
 	isIdle bool
 }
@@ -69,6 +70,7 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		s.Simulated = rec.IsSimulated()
 		s.SimulatedAt, _ = time.Parse(time.RFC3339, rec.SimulatedTime())
 		s.HasPlannedChanges = slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return rec.IsDryRun(t) && hasChanges(t) })
+		s.IsFirstRun = rec.IsFirstRun()
 		s.isIdle = isIdle(rec, counts)
 		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
 			s.Done = &counts

@@ -120,7 +120,7 @@ func taskFindings(t record.Target, dryRun bool) []finding.Finding {
 			t.Totals.Eligible()-t.Totals.Waiting, humanize.Count(t.Totals.Eligible(), "segment")))
 	}
 	for i, f := range findings {
-		if f.Code == finding.StoreUnusable && t.Totals.Waiting > 0 && !dryRun && !finding.Has(t.Findings, finding.FirstRun) {
+		if f.Code == finding.StoreUnusable && t.Totals.Waiting > 0 && !dryRun && !t.IsFirstRun() {
 			findings[i].Severity = finding.Critical // housekeeping cannot proceed
 		}
 	}
@@ -208,7 +208,7 @@ func actionFindings(t record.Target) []finding.Finding {
 	notStarted := func(a record.Action) bool {
 		return slices.Contains([]sdk.State{"", sdk.Planned, sdk.Skipped}, a.Outcome)
 	}
-	isExplained := t.Error != "" || t.CutShortBy != "" || finding.Has(t.Findings, finding.FirstRun) || t.IsBlocked() ||
+	isExplained := t.Error != "" || t.CutShortBy != "" || t.IsFirstRun() || t.IsBlocked() ||
 		t.Totals.Waiting > 0 // for a store
 	var unsuccessful []record.Action
 	for _, a := range t.Actions {

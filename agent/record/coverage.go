@@ -26,7 +26,7 @@ func (r Record) Coverage(t Target) Coverage {
 	wasTried := func(a Action) bool {
 		return a.Kind != sdk.KindAlert && a.Outcome != sdk.Planned && a.Outcome != sdk.Skipped
 	}
-	isHindered := t.Error != "" || t.IsBlocked() || finding.Has(t.Findings, finding.FirstRun)
+	isHindered := t.Error != "" || t.IsBlocked() || t.IsFirstRun()
 	isCutShort := finding.Has(t.Findings, finding.StoppedOnRequest) || t.CutShortBy != ""
 	return Coverage{
 		Planned: !isCutShort || t.Observed != "",

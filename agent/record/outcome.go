@@ -13,7 +13,7 @@ type Outcome string
 
 // The values of Outcome.
 const (
-	Planned     Outcome = "planned"     // a dry run has made its plan
+	Planned     Outcome = "planned"     // a dry run has made its plan, also if it was the first run of an apply
 	Done        Outcome = "done"        // an apply or a verification has done all its work
 	Partial     Outcome = "partial"     // an action has not succeeded, or a finding is critical
 	Failed      Outcome = "failed"      // an error or a timeout has ended the task
@@ -75,7 +75,7 @@ func (t Target) Outcome(isDryRun bool) Outcome {
 		return Interrupted
 	case t.CutShortBy != "", t.Error != "":
 		return Failed
-	case isDryRun:
+	case isDryRun, t.IsFirstRun():
 		return Planned
 	case t.isFaultless(isDryRun):
 		return Done
@@ -89,11 +89,20 @@ func (r Record) OutcomeOf(t Target) Outcome {
 	return t.Outcome(r.IsDryRun(t) && !isVerification)
 }
 
+// IsFirstRun reports whether the task of an apply was only a dry run, because the ledger did not know it.
+func (t Target) IsFirstRun() bool { return finding.Has(t.Findings, finding.FirstRun) }
+
+// IsFirstRun reports whether an apply has changed nothing, because it was the first run on each of its targets.
+func (r Record) IsFirstRun() bool {
+	couldApply := func(t Target) bool { return !t.IsInModePlan() && !t.IsFirstRun() }
+	return slices.ContainsFunc(r.Targets, Target.IsFirstRun) && !slices.ContainsFunc(r.Targets, couldApply)
+}
+
 // IsSuccess reports whether the outcome of t, which is one of the tasks of r, is Done, or is Planned and
-// an apply of that plan would be Done.
+// an apply of that plan would be Done. The first run of an apply is a success only if it has left no work.
 func (r Record) IsSuccess(t Target) bool {
 	outcome := r.OutcomeOf(t)
-	return outcome == Done || outcome == Planned && t.isFaultless(true)
+	return outcome == Done || outcome == Planned && t.isFaultless(r.IsDryRun(t))
 }
 
 func (t Target) isFaultless(isDryRun bool) bool {

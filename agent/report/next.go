@@ -69,7 +69,7 @@ func addNextCommands(d *document, o overview, options Options) {
 	})
 	switch {
 	case inv.Command == "history":
-	case isFirstRun(rec) && inv.SavedPlan == "" && !isCritical(worst.result):
+	case rec.IsFirstRun() && inv.SavedPlan == "" && !isCritical(worst.result):
 		suggest("review the plan, then repeat this run", inv.selection("plan", inv.Targets)...)
 	case !rec.DryRun || !canApply:
 	case inv.SavedPlan != "" && !needsFirstRun:

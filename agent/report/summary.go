@@ -89,7 +89,7 @@ func (o overview) headline() (mode string, result cell) {
 		text = "the plan is incomplete"
 	case o.hasAlternatives:
 		text = "comparison of policies"
-	case isFirstRun(o.Record):
+	case o.IsFirstRun():
 		text = "no changes; the first run is always a dry run"
 	}
 	if o.IsInterrupted() {
@@ -110,13 +110,6 @@ func (o overview) describeStates() string {
 		parts = append(parts, humanize.Comma(len(alike))+" "+stateStyles[alike[0].health.State].counted)
 	}
 	return strings.Join(parts, ", ")
-}
-
-// isFirstRun reports whether an apply changed nothing because it was the first run on each
-// of its targets.
-func isFirstRun(rec record.Record) bool {
-	return !rec.DryRun && len(rec.Targets) > 0 &&
-		!slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return !t.IsInModePlan() && !finding.Has(t.Findings, finding.FirstRun) })
 }
 
 // total adds up the changes of all targets. It is meaningless if they have alternatives.

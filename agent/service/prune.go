@@ -361,7 +361,7 @@ func (c cleanUp) obstacle() string {
 	isApplied := false
 	for _, t := range c.results {
 		switch outcome := t.Outcome(t.IsInModePlan()); {
-		case finding.Has(t.Findings, finding.FirstRun):
+		case t.IsFirstRun():
 			return "the first run is always a dry run"
 		case outcome == record.Failed:
 			return "the clean-up of the log has failed"

@@ -213,6 +213,8 @@ func formatRunResult(r history.Run) string {
 		return fmt.Sprintf("%s: %s to delete, %d to mark", names, humanize.Count(counts.PlannedDeletes, "copy"), counts.Marked)
 	case r.Mode == prune.Task, r.Mode == prune.RetireTask:
 		return fmt.Sprintf("%s: %s deleted, %d marked", names, humanize.Count(counts.CompletedDeletes, "copy"), counts.Marked)
+	case r.IsFirstRun:
+		return names + ": no changes; the first run is always a dry run"
 	case r.Done != nil && r.HasPlannedChanges && counts.Completed+counts.Incomplete == 0:
 		return names + ": would make changes, but is in mode plan"
 	case r.Done != nil:
