@@ -92,6 +92,8 @@ type TaskEvidence struct {
 	Failed   bool
 	Standby  bool // the run found a standby instance
 	Circular bool // the run found a circular log
+	// HasOtherRuns is set if the task has no run, but its plugin has run under another name, as after a policy is renamed.
+	HasOtherRuns bool
 
 	Recoverability Recoverability
 	Stores         []record.Store // on which the result depends
@@ -472,6 +474,8 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 	tasks := slices.DeleteFunc(slices.Clone(e.Tasks), func(t TaskEvidence) bool { return !canProve(t) })
 	t := slices.MaxFunc(tasks, func(a, b TaskEvidence) int { return a.At.Compare(b.At) })
 	switch {
+	case t.At.IsZero() && t.HasOtherRuns:
+		return unobservedf(t.At, "it has been checked only under other names of policy or task, whose settings may differ")
 	case t.At.IsZero():
 		return unobservedf(t.At, "no run has checked it yet")
 	case !e.isFresh(t.At, t.Expires):

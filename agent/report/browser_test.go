@@ -36,6 +36,25 @@ func TestBrowser(t *testing.T) {
 	b.Do(chromedp.Click(chromedp.CSS("#fleet tr:not([hidden]) a")), chromedp.WaitVisible(chromedp.CSS(".target:target details[open]")))
 	b.Expect(`all(".target:target h3")[0].textContent`, "QM2")
 
+	// The filter also finds a group by the name of a member.
+	group := load(t, "qsg1")
+	member := group.Targets[len(group.Targets)-1].Segments[0].QueueManager
+	mixed := fleet(t)
+	mixed.Targets = append(mixed.Targets, group.Targets...)
+	mixed.Targets[1].Name = "PAYMENTS.PRODUCTION.EUROPE.FRANKFURT.PRIMARY.QM1"
+	mixed.Targets[1].Recovery.Points = []record.Point{{Kind: "hold", Source: `hold 7 "case 4711"`}}
+	mixed.Targets[2].Findings[0].Remedy = "Run `mqhk plan --need 1GiB`."
+	for _, width := range []int64{390, 1280} {
+		b.Do(chromedp.EmulateViewport(width, 800))
+		open(mixed)
+		b.Expect(browser.HiddenCells, "")
+	}
+	b.Expect(`all("#summary .held")[0].textContent.includes("case 4711")`, "true")
+	b.Expect(`all(".remedy kbd").some((e) => e.textContent == "mqhk plan --need 1GiB")`, "true")
+	b.Expect("all('main')[0].textContent.includes('`')", "false")
+	b.Do(chromedp.SendKeys(chromedp.CSS("#filter"), strings.ToLower(member)+" "))
+	b.Expect(listed, group.Targets[0].Name)
+
 	// On a laptop, long names and figures do not push the column "Main problem" out of view.
 	wide := fleet(t)
 	wide.Targets[1].Name, wide.Targets[1].Policy = "PAYMENTS.PRODUCTION.EUROPE.QM1", "nightly-production"

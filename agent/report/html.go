@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report/chart"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/plaintext"
@@ -48,6 +49,7 @@ func ParseTemplates() *template.Template {
 		"securityPolicy": SecurityPolicy,
 		"manualLocation": func() string { return ManualLocation },
 		"recoverability": recoverabilityCell,
+		"splitCommands":  finding.SplitCommands,
 	}).ParseFS(templateFiles, "html/*.tmpl"))
 }
 
@@ -83,6 +85,7 @@ type htmlPage struct {
 	Title, Mode, Outcome string
 	Banner               cell
 	Announcements        []string
+	Holds                string // empty if no target has a hold
 	Links                []Link
 	Figures              []keyFigure
 	Fleet                []fleetRow
@@ -103,6 +106,14 @@ func (p htmlPage) Time() string {
 	return p.Run.Started
 }
 
+// NumberLabels returns the headings of [fleetRow.Numbers].
+func (p htmlPage) NumberLabels() []string {
+	if p.DryRun {
+		return []string{"To delete", "To archive", "Other files", "Space to free", "Other actions"}
+	}
+	return []string{"Deleted", "Archived", "Other files", "Space freed", "Other actions"}
+}
+
 // keyFigure is a number at the top of a page.
 type keyFigure struct {
 	Label, Value, Note string
@@ -112,6 +123,7 @@ type keyFigure struct {
 // fleetRow is a row of the table of targets.
 type fleetRow struct {
 	Name, Policy, Platform, Problem string
+	Members                         string // of a group, for the filter
 	State, Recoverable              sortableCell
 	Numbers                         []sortableCell
 }
@@ -181,7 +193,7 @@ func newHTMLPage(o overview, options Options) htmlPage {
 	p := htmlPage{
 		Run: o.Run, DryRun: o.DryRun, Title: humanize.Count(len(o.targets), "target"), Mode: mode, Outcome: capitalize(result.Text),
 		Banner: banner(o.Record), Links: options.Links, Problems: o.summaryProblems(), Anchors: map[string]string{},
-		Announcements: o.announcements(), SimulatedTime: o.SimulatedTime(),
+		Announcements: o.announcements(), Holds: describeHolds(o.Targets), SimulatedTime: o.SimulatedTime(),
 	}
 	if len(o.targets) == 1 {
 		p.Title = o.targets[0].name
@@ -199,6 +211,20 @@ func newHTMLPage(o overview, options Options) htmlPage {
 	return p
 }
 
+// describeHolds names the holds that the plans have obeyed, also if they keep no additional log yet.
+func describeHolds(plans []record.Target) string {
+	var holds []string
+	for _, plan := range plans {
+		for _, p := range plan.Recovery.Points {
+			text := plan.Name + " (" + p.Source + ")"
+			if p.Kind == recovery.Hold.String() && !slices.Contains(holds, text) {
+				holds = append(holds, text)
+			}
+		}
+	}
+	return abbreviateList(holds)
+}
+
 func capitalize(text string) string {
 	_, size := utf8.DecodeRuneInString(text)
 	return strings.ToUpper(text[:size]) + text[size:]
@@ -210,6 +236,17 @@ func (r result) platformName() string {
 	}
 	names := map[string]string{"ibmi": "IBM i", "multiplatforms": "Multiplatforms", "zos": "z/OS"}
 	return cmp.Or(names[r.plans[0].Platform], r.plans[0].Platform)
+}
+
+// members returns the queue managers that the plans name.
+func (r result) members() []string {
+	var names []string
+	for _, plan := range r.plans {
+		names = append(names, repeat.Distinct(plan.Segments, func(s record.Segment) string { return s.QueueManager })...)
+		names = append(names, repeat.Distinct(plan.Objects, func(o record.Object) string { return o.Owner })...)
+	}
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 func newFleetRow(r result) fleetRow {
@@ -226,6 +263,7 @@ func newFleetRow(r result) fleetRow {
 	}
 	return fleetRow{
 		Name: r.name, Policy: cmp.Or(r.policy, strings.Join(policyNames(r.plans), ", ")), Platform: r.platformName(), Problem: r.mainProblem(),
+		Members:     strings.Join(r.members(), " "),
 		State:       sortableCell{r.stateCell(), int64(monitor.OK.Compare(r.health.State))},
 		Recoverable: sortableCell{recoverabilityCell(r.recoverable), int64(r.recoverable)},
 		Numbers: []sortableCell{

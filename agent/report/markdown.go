@@ -3,6 +3,7 @@ package report
 import (
 	"strings"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/plaintext"
 )
 
@@ -18,7 +19,7 @@ func renderMarkdown(d document) string {
 		case subheadingBlock:
 			lines = []string{"### " + markdownCell(b.cell)}
 		case paragraphBlock, lineBlock:
-			lines = []string{markdownCell(b.cell)}
+			lines = []string{markdownProse(b.cell)}
 		case codeBlock:
 			lines = markdownCode(b.Lines)
 		case listBlock:
@@ -50,7 +51,7 @@ func markdownItem(cells []cell) string {
 		if c.Tone == toneCode {
 			text.WriteString(strings.Join(markdownCode([]string{c.Text}), "\n"))
 		} else {
-			text.WriteString(markdownCell(c))
+			text.WriteString(markdownProse(c))
 		}
 	}
 	return strings.ReplaceAll(text.String(), "\n", "\n  ")
@@ -93,18 +94,38 @@ func joinMarkdown(cells []cell, separator string) string {
 }
 
 // markdownCell escapes a cell and makes it bold if text output would show it in red.
-func markdownCell(c cell) string {
-	text := escapeMarkdown(c.Text)
-	if c.Tone == toneError && text != "" {
+func markdownCell(c cell) string { return emphasize(escapeMarkdown(trimLine(c.Text)), c.Tone) }
+
+// markdownProse is like markdownCell, but shows each command as code. Escaped backquotes would be
+// visible, and a shell would run what they enclose.
+func markdownProse(c cell) string {
+	var text strings.Builder
+	for _, part := range finding.SplitCommands(trimLine(c.Text)) {
+		switch {
+		case !part.IsCommand:
+			text.WriteString(escapeMarkdown(part.Text))
+		case strings.ContainsAny(part.Text, "<["): // they must stay harmless if a reader does not know code spans
+			text.WriteString("<code>" + escapeMarkdown(part.Text) + "</code>")
+		default:
+			text.WriteString("`" + part.Text + "`")
+		}
+	}
+	return emphasize(text.String(), c.Tone)
+}
+
+func emphasize(text string, t tone) string {
+	if t == toneError && text != "" {
 		return "**" + text + "**"
 	}
 	return text
 }
 
-// escapeMarkdown returns text as one line in which nothing is interpreted as inline
+// trimLine returns text as one line, without control characters and surrounding spaces.
+func trimLine(text string) string { return strings.TrimSpace(plaintext.EscapeUTF8(text)) }
+
+// escapeMarkdown returns a line in which nothing is interpreted as inline
 // markup, the start of a list or rule, or an automatic link.
 func escapeMarkdown(text string) string {
-	text = strings.TrimSpace(plaintext.EscapeUTF8(text))
 	var out strings.Builder
 	for i, r := range text {
 		switch {

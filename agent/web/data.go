@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"maps"
 	"math"
 	"net/http"
 	"net/url"
@@ -73,16 +74,10 @@ func (s targetSummary) HoldsKnown() bool { return s.Holds != nil }
 
 // summarize returns the part of the summary that needs no ledger.
 func summarize(t *fleet.Target) targetSummary {
-	s := targetSummary{Target: t, Disk: t.LogSpace}
-	tasks := slices.DeleteFunc(slices.Clone(t.Tasks), func(task fleet.Task) bool { return task.LastRun == nil })
-	slices.SortStableFunc(tasks, func(a, b fleet.Task) int { return a.LastRun.Compare(b.LastRun) })
-	for _, task := range tasks {
-		s.LastRun = task.LastRun.Finished
-		s.SimulatedLastRun = task.LastRun.SimulatedAt
-		if task.Measurements.LogBytes != 0 {
-			s.LogBytes = task.Measurements.LogBytes
-			s.MigratedBytes = task.Measurements.MigratedBytes
-		}
+	s := targetSummary{Target: t, Disk: t.LogSpace, LogBytes: t.LastLog.LogBytes, MigratedBytes: t.LastLog.MigratedBytes}
+	if t.LastRun != nil {
+		s.LastRun = t.LastRun.Finished
+		s.SimulatedLastRun = t.LastRun.SimulatedAt
 	}
 	return s
 }
@@ -105,11 +100,47 @@ type fleetData struct {
 	Offset    int                   `json:"offset"`
 	Previous  string                `json:"previous,omitempty"` // URLs of the adjacent pages
 	Next      string                `json:"next,omitempty"`
-	Query     url.Values            `json:"-"`
+	Search    string                `json:"-"` // the parameter "q"
+	Filter    monitor.State         `json:"-"` // the parameter "state"
+	Filters   []stateFilter         `json:"-"`
+}
+
+// stateFilter is a link to the targets in one state, among those that the search has found.
+type stateFilter struct {
+	State monitor.State // empty for all
+	Count int
+	URL   string
+}
+
+// stateFilters returns a filter for all targets, and one for each state that any target has.
+func stateFilters(targets []*fleet.Target, search string) []stateFilter {
+	var filters []stateFilter
+	for _, state := range append([]monitor.State{""}, monitor.States...) {
+		hasState := func(t *fleet.Target) bool { return state == "" || t.State == state }
+		if !slices.ContainsFunc(targets, hasState) {
+			continue
+		}
+		query := url.Values{"q": {search}, "state": {string(state)}}
+		maps.DeleteFunc(query, func(_ string, values []string) bool { return values[0] == "" })
+		filter := stateFilter{State: state, URL: strings.TrimSuffix("/?"+query.Encode(), "?")}
+		for _, t := range targets {
+			if hasState(t) && isFound(t, search) {
+				filter.Count++
+			}
+		}
+		filters = append(filters, filter)
+	}
+	return filters
+}
+
+// isFound reports whether the name of a target, or of one of its queue managers, contains search. Case is ignored.
+func isFound(t *fleet.Target, search string) bool {
+	contains := func(name string) bool { return strings.Contains(strings.ToUpper(name), strings.ToUpper(search)) }
+	return contains(t.Name) || slices.ContainsFunc(t.Managers, contains)
 }
 
 func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
-	name := strings.ToUpper(r.FormValue("q"))
+	search := strings.TrimSpace(r.FormValue("q"))
 	state := monitor.State(r.FormValue("state"))
 	if state != "" && !slices.Contains(monitor.States, state) {
 		return data, errorf(http.StatusBadRequest, `the parameter "state" must be one of %v`, monitor.States)
@@ -122,14 +153,15 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 	if err != nil {
 		return data, err
 	}
-	data = fleetData{Status: h.status(r), Counts: map[monitor.State]int{}, Offset: offset, Query: r.Form}
+	data = fleetData{Status: h.status(r), Counts: map[monitor.State]int{}, Offset: offset, Search: search, Filter: state}
+	data.Filters = stateFilters(data.Status.Targets, search)
 	page := []targetSummary{}
 	for _, t := range data.Status.Targets {
 		data.Counts[t.State]++
 		if t.Simulated {
 			data.Simulated++
 		}
-		if state != "" && t.State != state || !strings.Contains(strings.ToUpper(t.Name), name) {
+		if state != "" && t.State != state || !isFound(t, search) {
 			continue
 		}
 		data.Matched++
@@ -200,6 +232,13 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 			}
 		}
 	}
+	for _, task := range data.OtherTasks {
+		runs, err := fleet.LatestRuns(r.Context(), h.daemon.Ledger(), name, task, runsPerTask)
+		if err != nil {
+			return data, err
+		}
+		data.Runs = append(data.Runs, runs...)
+	}
 	data.Info = fleet.Group(data.Info)
 	data.Findings = append(slices.Clone(data.Target.Findings), data.Info...)
 	slices.SortStableFunc(data.Runs, func(a, b *fleet.Run) int { return cmp.Compare(b.ID, a.ID) })
@@ -220,7 +259,40 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 type runsData struct {
 	Runs   []history.Run `json:"runs"`
 	Next   string        `json:"next,omitempty"` // URL of the older runs
+	Search string        `json:"-"`              // the parameter "target"
 	Filter ledger.Filter `json:"-"`
+}
+
+// RunURL returns the link to a run. It leads to the part about the target for which the runs are listed.
+func (d runsData) RunURL(r history.Run) string {
+	path := "/runs/" + url.PathEscape(r.ID)
+	if names := d.Filter.TargetNames(); len(names) > 0 {
+		return path + "?" + url.Values{"target": names}.Encode()
+	}
+	return path
+}
+
+// findTargets returns the names of the targets that a search for runs means. A whole name selects
+// only its target. The name may also be that of a target which is no longer configured.
+func findTargets(targets []*fleet.Target, search string) []string {
+	var named, found []string
+	for _, t := range targets {
+		switch {
+		case t.Name == search:
+			return []string{search}
+		case strings.EqualFold(t.Name, search):
+			named = append(named, t.Name)
+		case slices.ContainsFunc(t.Managers, func(name string) bool { return strings.EqualFold(name, search) }):
+			found = append(found, t.Name)
+		}
+	}
+	switch {
+	case len(named) > 0:
+		return named
+	case len(found) > 0:
+		return found
+	}
+	return []string{search}
 }
 
 func (h *handler) runs(r *http.Request) (data runsData, err error) {
@@ -233,7 +305,11 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 		return data, daemon.ErrNoLedger
 	}
 	// One more run shows whether there is another page.
-	data.Filter = ledger.Filter{Target: r.FormValue("target"), Before: r.FormValue("before"), Limit: limit + 1}
+	data.Filter = ledger.Filter{Before: r.FormValue("before"), Limit: limit + 1}
+	data.Search = strings.TrimSpace(r.FormValue("target"))
+	if data.Search != "" {
+		data.Filter.MoreTargets = findTargets(h.status(r).Targets, data.Search)
+	}
 	data.Runs, err = history.Runs(r.Context(), l, data.Filter)
 	if len(data.Runs) > limit {
 		data.Runs = data.Runs[:limit]
@@ -242,7 +318,7 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 	return data, err
 }
 
-// run returns the record of a run, or its part about the parameter "target".
+// run returns the record of a run, or its part about the parameter "target", which may be repeated.
 func (h *handler) run(r *http.Request) (record.Record, error) {
 	l := h.daemon.Ledger()
 	if l == nil {
@@ -250,7 +326,7 @@ func (h *handler) run(r *http.Request) (record.Record, error) {
 	}
 	rec, err := l.RunSoFar(r.Context(), r.PathValue("id"))
 	if target := r.FormValue("target"); err == nil && target != "" {
-		rec = rec.Only(target)
+		rec = rec.Only(r.Form["target"]...)
 		if len(rec.Targets)+len(rec.Run.Skipped) == 0 {
 			return rec, errorf(http.StatusNotFound, "run %s does not include target %q", rec.Run.ID, target)
 		}

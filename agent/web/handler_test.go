@@ -248,7 +248,7 @@ func TestDiskUse(t *testing.T) {
 			s.addRun(r)
 		}
 		s.expect("/", 200, "</svg>45%")
-		s.expect("/targets/QM00000", 200, "Last measured: 45 GiB", "full at 100", "Last measured: 4 GiB")
+		s.expect("/targets/QM00000", 200, "Last measured: 45 GiB", "full at 100", "Last measured: 3 GiB", "The latest was 4 GiB")
 	})
 }
 
@@ -264,7 +264,7 @@ func TestDiskChartShowsPeaks(t *testing.T) {
 		}
 		r.UsedBefore = 0 // a dry run just afterwards
 		s.addRun(r)
-		s.expect("/targets/QM00000", 200, "Last measured: 80 GiB")
+		s.expect("/targets/QM00000", 200, "Last measured: 10 GiB", "The latest was 80 GiB")
 	})
 }
 
@@ -305,6 +305,33 @@ func TestRecoverabilityAndFindings(t *testing.T) {
 		}
 		s.addRun(failure("QM00000", "timeout"))
 		s.expect("/api/v1/fleet", 200, `"recoverable": "unknown"`)
+	})
+}
+
+// A task that does not check recovery must not make the answer look newer.
+func TestRecoverableIsDatedByItsEvidence(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		s.addRun(result("QM00000"))
+		checked := getJSON[targetSummary](s, "/api/v1/targets/QM00000").LastRun
+		s.runs += 3600 // seconds
+		s.addRun(record.Target{Name: "QM00000", Platform: "multiplatforms", Policy: "hourly", Task: "files", Plugin: "diagnostics", NoLog: true})
+		s.expect("/targets/QM00000", 200, `>yes</span><dd class="note">as of `+formatTime(checked))
+	})
+}
+
+func TestRenamedPolicy(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		r := result("QM00000")
+		r.Policy = "former"
+		id := s.addRun(r)
+		for path, want := range map[string][]string{
+			"/":                {"3.0 GiB"},
+			"/targets/QM00000": {"3.0 GiB", "/runs/" + id, "former/extents", "not under this name"},
+		} {
+			if page := s.expect(path, 200, want...); strings.Contains(page, "never") {
+				t.Errorf("%s denies the run of the former policy", path)
+			}
+		}
 	})
 }
 

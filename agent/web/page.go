@@ -44,7 +44,6 @@ var templates = sync.OnceValue(func() *template.Template {
 		"count":     humanize.Count[int],
 		"add":       func(a, b int) int { return a + b },
 		"join":      func(items []string) string { return strings.Join(items, ", ") },
-		"split":     strings.Split,
 		"sentences": func(f finding.Finding) string {
 			sentences, _ := f.SplitRemedy()
 			return sentences
@@ -53,7 +52,6 @@ var templates = sync.OnceValue(func() *template.Template {
 			_, instructions := f.SplitRemedy()
 			return finding.Paragraphs(instructions)
 		},
-		"isOdd":      func(n int) bool { return n%2 == 1 },
 		"targetURL":  targetURL,
 		"pathEscape": url.PathEscape,
 		"statusText": http.StatusText,

@@ -3,6 +3,7 @@ package web
 import (
 	"cmp"
 	"context"
+	"fmt"
 	"maps"
 	"math"
 	"slices"
@@ -52,16 +53,16 @@ func (h *handler) graphs(ctx context.Context, t targetSummary, runs []*fleet.Run
 		all := repeat.Group(samples, func(s ledger.Sample) string { return s.Object })
 		slices.SortStableFunc(all, func(a, b []ledger.Sample) int { return cmp.Compare(b[len(b)-1].Value, a[len(a)-1].Value) })
 		for _, series := range all[:min(len(all), maxGraphsPerTrend)] {
-			if graph, ok := chart.SeriesGraph(newChart(g, series)); ok && len(series) > 1 {
-				graphs = append(graphs, graph)
+			if len(series) > 1 {
+				graphs = append(graphs, newGraph(g, series, t))
 			}
 		}
 	}
 	return graphs, nil
 }
 
-// newChart returns the chart of one object's samples.
-func newChart(g sdk.Gauge, series []ledger.Sample) sdk.Chart {
+// newGraph returns the chart of one object's samples.
+func newGraph(g sdk.Gauge, series []ledger.Sample, t targetSummary) chart.Graph {
 	highest := slices.MaxFunc(series, func(a, b ledger.Sample) int { return cmp.Compare(a.Value, b.Value) })
 	unit, divisor := chartUnit(g.Unit, cmp.Or(g.Trend.Full, highest.Value))
 	ch := sdk.Chart{Title: g.Trend.Title, Unit: unit}
@@ -74,10 +75,24 @@ func newChart(g sdk.Gauge, series []ledger.Sample) sdk.Chart {
 	if g.Trend.Full != 0 {
 		ch.Limits = []sdk.ChartLimit{{Name: "full", Value: float64(g.Trend.Full) / divisor}}
 	}
+	scale := func(value int64) float64 { return math.Round(100*float64(value)/divisor) / 100 }
 	for _, s := range series {
-		ch.Values = append(ch.Values, sdk.ChartValue{At: s.At, Value: math.Round(100*float64(s.Value)/divisor) / 100})
+		ch.Values = append(ch.Values, sdk.ChartValue{At: s.At, Value: scale(s.Value)})
 	}
-	return ch
+	graph, _ := chart.SeriesGraph(ch) // it has values
+
+	// The samples of these trends are from before the clean-up, so the last one is not the present value.
+	last := series[len(series)-1]
+	peaks := fmt.Sprintf("The line shows the peaks, before each clean-up. The latest was %g %s.", scale(last.Value), unit)
+	switch name := g.Trend.Name; {
+	case name == ledger.DiskUsed && t.Disk != nil:
+		graph.Notes = []string{chart.LastMeasured(scale(t.Disk.Used()), unit, t.Observed.UTC()), peaks}
+	case name == ledger.LogSize && t.LogBytes != 0:
+		graph.Notes = []string{chart.LastMeasured(scale(t.LogBytes), unit, last.At), peaks}
+	case name == ledger.DiskUsed, name == ledger.LogSize:
+		graph.Notes = []string{peaks}
+	}
+	return graph
 }
 
 // chartUnit returns the unit in which values up to highest are shown, and its size.

@@ -104,6 +104,27 @@ func ReplaceCommands(text string, replace func(command string) string) string {
 	return commandPattern.ReplaceAllStringFunc(text, replace)
 }
 
+// Phrase is a part of a sentence.
+type Phrase struct {
+	Text      string
+	IsCommand bool
+}
+
+// SplitCommands cuts a text into its commands, without their backquotes, and the words between them.
+func SplitCommands(text string) []Phrase {
+	if !strings.Contains(text, "`") {
+		return []Phrase{{Text: text}}
+	}
+	var parts []Phrase
+	end := 0
+	for _, command := range commandPattern.FindAllStringIndex(text, -1) {
+		parts = append(parts, Phrase{Text: text[end:command[0]]})
+		parts = append(parts, Phrase{Text: text[command[0]+1 : command[1]-1], IsCommand: true})
+		end = command[1]
+	}
+	return append(parts, Phrase{Text: text[end:]})
+}
+
 // byPlatform is a text that differs between the platforms.
 type byPlatform struct{ ibmi, multiplatforms, zos string }
 

@@ -166,6 +166,7 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 		t.Window = task.RecoveryWindow
 	}
 	if runs == nil || runs.last == nil {
+		t.HasOtherRuns = newest.ID != ""
 		return t
 	}
 	t.At = runs.last.evidenceAt

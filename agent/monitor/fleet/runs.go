@@ -186,7 +186,7 @@ type taskRuns struct {
 	latest                []*Run    // the last of each kind, oldest first, as in the ledger
 	changed               time.Time // see [Fleet.Rechecks]
 	measurements          Measurements
-	measuredSeq           int64
+	measuredBy            *Run
 	counters              Counters
 
 	// planSuccess is the last successful run on this host while the task was in mode plan. The first
@@ -256,9 +256,9 @@ func (runs *taskRuns) add(r *Run) {
 		runs.planSuccess = newerRun(runs.planSuccess, r)
 	}
 	isComplete := r.succeeded && len(r.observation.Gaps) == 0
-	if m := r.Measurements; r.seq >= runs.measuredSeq && (isComplete || m.LogSegments+len(m.Readings) > 0) {
+	if m := r.Measurements; r.seq >= runs.measuredBy.orZero().seq && (isComplete || m.LogSegments+len(m.Readings) > 0) {
 		runs.measurements = m
-		runs.measuredSeq = r.seq
+		runs.measuredBy = r
 	}
 }
 

@@ -80,6 +80,14 @@ type Target struct {
 	LogSpace *disk.Space `json:"log_space,omitempty"` // at that watch
 	Disks    disk.List   `json:"disks,omitempty"`     // likewise
 	Tasks    []Task      `json:"tasks"`
+	// LastRun is the newest run of any task, and LastLog has the newest size of the log. They may come from
+	// a task that is no longer configured, for example because its policy has been renamed.
+	LastRun *Run         `json:"-"`
+	LastLog Measurements `json:"-"`
+	// OtherTasks are not in Tasks, but have run in the days before LastRun.
+	OtherTasks []string `json:"-"`
+	// Managers are the names of the queue manager, or of the group and its members.
+	Managers []string `json:"-"`
 	// Successor names the target that has taken over the log, and with it the findings about that log.
 	Successor string `json:"-"`
 
@@ -155,6 +163,7 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		targets = append(targets, t)
 	}
 	for _, t := range targets {
+		t.addLastRuns(f.runsByTask[t.Name])
 		if f.config.IsPartial {
 			t.dropGaps()
 			t.explainUnproved("the configuration is invalid")
@@ -164,6 +173,29 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 	}
 	slices.SortFunc(targets, func(a, b *Target) int { return cmp.Or(a.State.Compare(b.State), cmp.Compare(a.Name, b.Name)) })
 	return targets
+}
+
+// addLastRuns sets the fields that come from the runs of all tasks, by their names.
+func (t *Target) addLastRuns(all map[string]*taskRuns) {
+	measuredBy := &Run{}
+	names := slices.Sorted(maps.Keys(all))
+	for _, name := range names {
+		runs := all[name]
+		if last := runs.newest(); last != nil && last.Compare(t.LastRun.orZero()) > 0 {
+			t.LastRun = last
+		}
+		if runs.measurements.LogBytes != 0 && runs.measuredBy.Compare(measuredBy) > 0 {
+			t.LastLog = runs.measurements
+			measuredBy = runs.measuredBy
+		}
+	}
+	for _, name := range names {
+		last := all[name].newest()
+		isListed := slices.ContainsFunc(t.Tasks, func(task Task) bool { return task.Name == name })
+		if last != nil && !isListed && t.LastRun.Finished.Sub(last.Finished) <= maxScheduledAge {
+			t.OtherTasks = append(t.OtherTasks, name)
+		}
+	}
 }
 
 // dropGaps removes the findings about missing evidence, where one problem is their cause on all
@@ -394,6 +426,7 @@ func (t *Target) assess(target mq.Target, evidence monitor.Evidence) {
 	t.State = stateOf(findings, true)
 	t.Promises = assessment.Verdicts
 	t.Recoverability = assessment.Recoverability
+	t.Managers = slices.Concat([]string{target.ManagerName()}, target.Members, evidence.Watch.SeenRunning)
 	t.Observed = evidence.Watch.At
 	t.Now = evidence.Now
 	if evidence.Configured {

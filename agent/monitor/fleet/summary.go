@@ -4,6 +4,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -65,6 +67,20 @@ func (t *Target) FreedText() string {
 		return "-"
 	}
 	return humanize.Bytes(t.LogBytesFreed24h)
+}
+
+// RecoverableAsOf returns the time of the oldest evidence on which a favourable answer rests. It is zero
+// for any other answer, whose findings have their own times.
+func (t *Target) RecoverableAsOf() time.Time {
+	if t.Recoverability == monitor.RecoverabilityUnknown || t.Recoverability == monitor.NotRecoverable {
+		return time.Time{}
+	}
+	for _, verdict := range t.Promises {
+		if verdict.Promise == finding.PromiseRecoverable {
+			return verdict.Observed
+		}
+	}
+	return time.Time{}
 }
 
 // BackupsText says, for a table, after which time (UTC) a backup must have been started to be rolled forward.

@@ -33,6 +33,8 @@ type Tick struct {
 	Label string
 }
 
+const labelLayout = "2006-01-02 15:04 -07:00"
+
 // timeAxis is the period that a chart shows. Labels are in the zone of from.
 type timeAxis struct{ from, to time.Time }
 
@@ -41,7 +43,7 @@ func (a timeAxis) position(t time.Time) Percent {
 }
 
 func (a timeAxis) label(t time.Time) string {
-	return t.In(a.from.Location()).Format("2006-01-02 15:04 -07:00")
+	return t.In(a.from.Location()).Format(labelLayout)
 }
 
 // ticks returns at most five ticks at round times, leaving out those so close to an end

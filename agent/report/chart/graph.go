@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
@@ -51,7 +52,7 @@ func SeriesGraph(ch sdk.Chart) (Graph, bool) {
 			measured = append(measured, point(v, v.Value))
 			g.NowX = axis.position(v.At)
 			g.NowY = y(v.Value)
-			g.Notes = []string{fmt.Sprintf("Last measured: %s at %s.", strings.TrimSpace(formatValue(v.Value)+" "+ch.Unit), axis.label(v.At))}
+			g.Notes = []string{LastMeasured(v.Value, ch.Unit, v.At.In(axis.from.Location()))}
 			// The forecast and its band start at the last measurement.
 			forecast = nil
 			upper = nil
@@ -86,6 +87,11 @@ func SeriesGraph(ch sdk.Chart) (Graph, bool) {
 		g.Limits = append(g.Limits, LimitLine{Percent(1 + 40*(i/2%2)), y(limit.Value), cmp.Or(limit.Name, "limit") + " at " + formatValue(limit.Value), isLower})
 	}
 	return g, true
+}
+
+// LastMeasured returns the note that gives the newest value of a graph.
+func LastMeasured(value float64, unit string, at time.Time) string {
+	return fmt.Sprintf("Last measured: %s at %s.", strings.TrimSpace(formatValue(value)+" "+unit), at.Format(labelLayout))
 }
 
 // valueRange returns the range of the vertical axis, which includes 0 and is not empty.

@@ -42,7 +42,7 @@
     });
   });
 
-  const texts = rows.map((row) => [...row.cells].map((cell) => cell.textContent).join(" ").toLowerCase());
+  const texts = rows.map((row) => [row.dataset.members, ...[...row.cells].map((cell) => cell.textContent)].join(" ").toLowerCase());
   const filter = () => {
     const words = byID("filter").value.toLowerCase().split(/\s+/);
     const onlyProblems = byID("only-problems").checked;

@@ -96,6 +96,11 @@ func (b Tab) Follow(selector string) {
 	b.Check(err)
 }
 
+// HiddenCells is an expression for [Tab.Expect]. It unfolds all details, and lists the table cells that
+// extend beyond the right edge of the window.
+const HiddenCells = `all("details").forEach((e) => e.open = true),
+	shown("td, th").filter((e) => e.getBoundingClientRect().right > document.documentElement.clientWidth).map((e) => e.textContent)`
+
 // Expect checks the value of a JavaScript expression. In it, all(selector) returns the
 // matching elements, and shown(selector) those that are visible.
 func (b Tab) Expect(expression, want string) {
