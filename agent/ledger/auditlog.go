@@ -56,8 +56,11 @@ type row struct {
 }
 
 // holdsSQL selects the rows that add or end a hold or note, and the first row, which makes
-// their hash unique to the ledger.
-const holdsSQL = "kind IN ('" + kindCreated + "', '" + kindHold + "', '" + kindNote + "', '" + kindLift + "')"
+// their hash unique to the ledger. These rows never expire, so it leaves out those of routineRun.
+const holdsSQL = "kind IN ('" + kindCreated + "', '" + kindHold + "', '" + kindNote + "', '" + kindLift + "') AND run <> '" + routineRun + "'"
+
+// routineRun is the Run of the rows that add or replace a backup-done note, as a job does every night.
+const routineRun = "(routine)"
 
 // digest returns the SHA-256 of the row, chained to the previous row's hash. Each field
 // is prefixed with its length, so that bytes cannot move between fields undetected.
@@ -89,7 +92,9 @@ type chainTip struct {
 func (t chainTip) add(r row) chainTip {
 	switch r.Kind {
 	case kindCreated, kindHold, kindNote, kindLift:
-		t.HoldsSum = r.digest(t.HoldsSum)
+		if r.Run != routineRun {
+			t.HoldsSum = r.digest(t.HoldsSum)
+		}
 	}
 	t.Seq = r.Seq
 	t.OpenIntents = r.OpenIntents

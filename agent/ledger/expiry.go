@@ -123,7 +123,7 @@ func (l *Ledger) planExpiry(ctx context.Context, now time.Time) (next expiry, ex
 	return next, expired, err
 }
 
-// neededRows returns the rows that do not expire: holds, notes, active alarms, the marks of
+// neededRows returns the rows that do not expire: holds, notes (see routineRun), active alarms, the marks of
 // used plans and of mismatches, open intents with their runs, the latest runs of each task,
 // and runs that finished after row through.
 func neededRows(ctx context.Context, q querier, through int64) (map[int64]bool, error) {
@@ -131,7 +131,7 @@ func neededRows(ctx context.Context, q querier, through int64) (map[int64]bool, 
 			runs AS (SELECT begin_seq, finish_seq FROM run WHERE begin_seq <= ?1
 				AND (finish_seq > ?1 OR finish_seq IN (SELECT finish_seq FROM latest_run) OR id IN (SELECT run FROM intents)))
 		SELECT seq FROM intents UNION SELECT begin_seq FROM runs UNION SELECT finish_seq FROM runs
-		UNION SELECT seq FROM audit_log WHERE seq <= ?1 AND (`+holdsSQL+` OR `+activeAlarmSQL+` OR kind IN (?3, ?4, ?5))`,
+		UNION SELECT seq FROM audit_log WHERE seq <= ?1 AND (`+holdsSQL+` OR `+activeNoteSQL+` OR `+activeAlarmSQL+` OR kind IN (?3, ?4, ?5))`,
 		through, MaxBatch, kindConsumePlan, kindMismatch, kindAccepted)
 	needed := make(map[int64]bool, len(seqs))
 	for _, seq := range seqs {

@@ -181,6 +181,8 @@ type liftBody struct {
 	By      string    `json:"by"`
 	Started time.Time `json:"started,omitzero"` // the queue manager start that ended a hold
 	Text    string    `json:"text,omitempty"`   // reason
+	// IsReplaced is set if a backup-done note ends because another takes its place.
+	IsReplaced bool `json:"replaced,omitempty"`
 }
 
 // lift appends the audit log row that ends the hold or note with the given ID.

@@ -63,7 +63,7 @@ func Import(ctx context.Context, dir string, options Options) (imported int, err
 			default:
 				continue
 			}
-			seq, err := w.appendRow(row{Kind: r.Kind, Target: r.Target, RefSeq: newSeq[r.RefSeq], Body: r.Body})
+			seq, err := w.appendRow(row{Kind: r.Kind, Target: r.Target, Run: r.Run, RefSeq: newSeq[r.RefSeq], Body: r.Body})
 			if err != nil {
 				return err
 			}

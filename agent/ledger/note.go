@@ -22,7 +22,8 @@ const (
 	Saved         NoteKind = agentstate.Saved
 	Shipped       NoteKind = agentstate.Shipped
 	Replayed      NoteKind = agentstate.Replayed
-	GiveUp        NoteKind = agentstate.GiveUp // only [Ledger.AddGiveUps] records it
+	GiveUp        NoteKind = agentstate.GiveUp     // only [Ledger.AddGiveUps] records it
+	BackupDone    NoteKind = agentstate.BackupDone // only [Ledger.AddBackupDone] records it
 )
 
 // ParseNoteKind parses a note kind, ignoring case and surrounding space.
@@ -54,6 +55,12 @@ type Note struct {
 	Ended    NoteEnd   `json:"-"`            // zero while the note is active
 	// GiveUp is set for a note of that kind.
 	GiveUp *GiveUpEntry `json:"give_up,omitempty"`
+	// Backup is set for a backup-done note.
+	Backup BackupEntry `json:"backup,omitzero"`
+	// IsAdopted is set if the note was made in another ledger.
+	IsAdopted bool `json:"-"`
+	// GivenUpBefore is the time of a give-up that passes the backup; see [Note.IsGivenUpAt].
+	GivenUpBefore time.Time `json:"-"`
 }
 
 // IsSame reports whether two entries of targets with the same log are one note; see [Ledger.SameLog].
@@ -100,7 +107,7 @@ func (l *Ledger) AddNote(ctx context.Context, n Note) (Note, error) {
 }
 
 func (n Note) validate() error {
-	if _, err := ParseNoteKind(string(n.Kind)); err != nil {
+	if _, err := ParseNoteKind(string(n.Kind)); err != nil && !n.isBackupDone() {
 		return err
 	}
 	for name, value := range map[string]string{"position": n.Position, "text": n.Text, "by": n.By} {
@@ -109,6 +116,9 @@ func (n Note) validate() error {
 		}
 	}
 	switch {
+	case n.isBackupDone() && (n.Backup.Started.IsZero() || n.Backup.Started.After(n.At) || n.Key == ""):
+		return fmt.Errorf("a %s note requires a key, and a start that is not after its time", n.Kind)
+	case n.isBackupDone():
 	case n.Segment == "" && n.Kind == Saved:
 		return fmt.Errorf("a %s note requires a segment", n.Kind)
 	case n.Segment == "" && n.Position == "":
@@ -156,7 +166,10 @@ func (w *writeTx) endNote(note Note, targets []string, end liftBody) ([]Note, er
 	if err != nil {
 		return nil, err
 	}
-	entries = slices.DeleteFunc(entries, func(n Note) bool { return !n.IsSame(note) })
+	entries = slices.DeleteFunc(entries, func(n Note) bool {
+		isReplaced := n.isBackupDone() && note.isBackupDone() && note.replaces(n) // it must not count again
+		return !n.IsSame(note) && !isReplaced
+	})
 	for _, n := range entries {
 		if err := w.lift(n.Target, n.ID, end); err != nil {
 			return nil, err
@@ -209,6 +222,7 @@ func activeNotes(ctx context.Context, q querier, target string) ([]Note, error) 
 func copyNoteColumns(n *Note, r row) {
 	n.ID = r.Seq
 	n.Target = r.Target
+	n.IsAdopted = r.Task == adoptedTask
 }
 
 // NotesToEnd selects the note with the given ID from a list of active entries and, with older, the

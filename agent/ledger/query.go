@@ -45,8 +45,9 @@ func HoldsResponse(holds []Hold) mq.Response {
 	return mq.Response{Body: agentstate.EncodeHolds(list)}
 }
 
-// NotesResponse returns the response to a NOTE query.
+// NotesResponse returns the response to a NOTE query. The last good backup is in the history instead.
 func NotesResponse(notes []Note) mq.Response {
+	notes = slices.DeleteFunc(slices.Clone(notes), Note.isBackupDone)
 	list := make([]agentstate.Note, len(notes))
 	for i, n := range notes {
 		list[i] = agentstate.Note{
@@ -108,8 +109,9 @@ func (l *Ledger) HistoryResponse(ctx context.Context, q mq.Query, sidecar Sideca
 		promises, promisesErr := l.promiseHistory(ctx, q.QueueManager, sidecar, now, sameLog)
 		history = append(history, promises...)
 		losses, lossErr := l.lossHistory(ctx, history, sidecar, now, append([]string{q.QueueManager}, sameLog...))
-		history = append(history, losses...)
-		err = errors.Join(err, promisesErr, lossErr)
+		backup, backupErr := l.lastBackupHistory(ctx, q.QueueManager, sidecar, now, sameLog)
+		history = slices.Concat(history, losses, backup)
+		err = errors.Join(err, promisesErr, lossErr, backupErr)
 	}
 	if !sidecar.ReleasedBefore.IsZero() {
 		history = append(history, agentstate.Observation{At: sidecar.ReleasedBefore.UTC(), Kind: agentstate.ReleasedKind})

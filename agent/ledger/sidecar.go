@@ -58,6 +58,8 @@ type Sidecar struct {
 type Ending struct {
 	By string    `json:"by,omitempty"` // user@host
 	At time.Time `json:"at,omitzero"`
+	// BackupNotedAt is the time of a backup-done note. The earlier notes of that kind end with it.
+	BackupNotedAt time.Time `json:"backup_noted_at,omitzero"`
 }
 
 // sidecarVersion is the format that this mqhk writes. Raise it with every new key or meaning, because
@@ -148,7 +150,7 @@ func (s Sidecar) validate() error {
 		texts = append(texts, h.Key, h.StartID)
 	}
 	for _, n := range s.Notes {
-		if n.Kind != DataBackup && n.Kind != Replayed || n.GiveUp != nil { // a "saved" note or a give-up would permit a deletion
+		if n.Kind != DataBackup && n.Kind != Replayed && !n.isBackupDone() || n.GiveUp != nil { // a "saved" note or a give-up would permit a deletion
 			return fmt.Errorf("a note has the kind %.20q", n.Kind)
 		}
 		if err := n.validate(); err != nil {
@@ -210,7 +212,7 @@ func IsEmptySidecar(content []byte) bool {
 func (s *Sidecar) dropIdleEntries(now time.Time) {
 	s.Holds = Unexpired(s.Holds, now)
 	replays := lastReplays(s.Notes)
-	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && n != replays[n.site()] })
+	s.Notes = slices.DeleteFunc(slices.Clone(s.Notes), func(n Note) bool { return n.Kind != DataBackup && !n.isBackupDone() && n != replays[n.site()] })
 }
 
 // lastReplays returns the last replayed note of each site.

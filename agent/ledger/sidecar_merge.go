@@ -51,7 +51,7 @@ func (l *Ledger) UnsharedEntry(ctx context.Context, target string, s Sidecar, no
 // unless it was ended in this ledger. They end on the targets in sameLog too.
 func (l *Ledger) Adopt(ctx context.Context, target string, s Sidecar, sameLog ...string) error {
 	m, err := merge(ctx, l.db, target, sameLog, s)
-	if err != nil || len(m.added)+len(m.ended) == 0 {
+	if err != nil || len(m.added)+len(m.ended)+len(m.replaced) == 0 {
 		return err
 	}
 	err = l.update(ctx, "adopting the holds and notes of "+target, func(w *writeTx) error { return w.adopt(target, sameLog, s) })
@@ -90,6 +90,9 @@ func (w *writeTx) adopt(target string, sameLog []string, s Sidecar) error {
 			return err
 		}
 	}
+	if err := w.liftReplaced(m.replaced, "another ledger"); err != nil {
+		return err
+	}
 	var today int
 	err = w.tx.QueryRowContext(w.ctx, "SELECT count(*) FROM audit_log WHERE "+entrySQL+" AND target = ? AND task = ? AND at LIKE ?",
 		target, adoptedTask, w.now.UTC().Format(time.DateOnly)+"%").Scan(&today)
@@ -100,7 +103,11 @@ func (w *writeTx) adopt(target string, sameLog []string, s Sidecar) error {
 		if today+i >= maxAdoptedPerDay {
 			break
 		}
-		if _, err := w.appendJSON(row{Kind: entry.kind, Target: target, Task: adoptedTask}, entry.body); err != nil {
+		r := row{Kind: entry.kind, Target: target, Task: adoptedTask}
+		if n, isNote := entry.body.(Note); isNote && n.isBackupDone() {
+			r.Run = routineRun
+		}
+		if _, err := w.appendJSON(r, entry.body); err != nil {
 			return err
 		}
 	}
@@ -185,6 +192,8 @@ type merger struct {
 	added  []addedEntry
 	ended  []EndedEntry
 	known  map[string]*entryState // by key
+	// replaced has the ledger's backup-done notes that a later one has replaced.
+	replaced []Note
 }
 
 type addedEntry struct {
@@ -209,11 +218,12 @@ func merge(ctx context.Context, q querier, target string, sameLog []string, s Si
 		return m.end(h.Key, EndedEntry{ID: h.ID, Kind: kindHold, Text: h.Reason, Until: h.Until, target: h.Target})
 	})
 	notes = slices.DeleteFunc(notes, func(n Note) bool {
-		return n.IsGiveUp() || m.end(n.Key, EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text, target: n.Target})
+		return n.IsGiveUp() || m.end(s.endingOfBackup(n), EndedEntry{ID: n.ID, Kind: kindNote, Text: n.Text, target: n.Target})
 	})
 	m.result.Holds = distinct(holds)
-	m.result.Notes = distinct(notes)
+	m.result.Notes = distinct(slices.Clone(notes))
 	if len(s.Holds)+len(s.Notes) == 0 {
+		m.dropReplacedBackups(notes)
 		return m, nil
 	}
 
@@ -233,6 +243,7 @@ func merge(ctx context.Context, q querier, target string, sameLog []string, s Si
 		}
 	}
 	m.findSuperseded(before)
+	m.dropReplacedBackups(notes)
 	return m, nil
 }
 
@@ -253,7 +264,7 @@ func (m *merger) add(kind, key string, body any) bool {
 	switch {
 	case !isKnown, state.active > 0 && !state.isOnTarget && !slices.Contains(m.result.Ended, key):
 		m.added = append(m.added, addedEntry{kind, body})
-	case state.active == 0 && !slices.Contains(m.result.Ended, key):
+	case state.active == 0 && !state.isReplaced && !slices.Contains(m.result.Ended, key):
 		m.result.Ended = append(m.result.Ended, key)
 		m.result.Endings[key] = state.ending
 	}
@@ -279,11 +290,13 @@ const entrySQL = "kind IN ('" + kindHold + "', '" + kindNote + "')"
 
 // entryState is what the ledger has recorded about a hold or note, on all targets with its log.
 type entryState struct {
-	isOnTarget   bool // not only on the other targets
-	isAdopted    bool // it was made in another ledger
-	isSuperseded bool
-	active       int // how many of its entries are active
-	ending       Ending
+	isOnTarget    bool // not only on the other targets
+	isAdopted     bool // it was made in another ledger
+	isSuperseded  bool
+	isReplaced    bool      // by a later backup, so that its end needs no entry in the sidecar
+	backupNotedAt time.Time // see [Ending]
+	active        int       // how many of its entries are active
+	ending        Ending
 }
 
 // readEntryStates returns the state of every hold and note of a target's log, by key.
@@ -300,9 +313,11 @@ func readEntryStates(ctx context.Context, q querier, target string, sameLog []st
 	byID := make(map[int64]*entryState)
 	for _, r := range rows {
 		var body struct {
-			Key          string `json:"key"`
-			By           string `json:"by"`
-			IsSuperseded bool   `json:"is_superseded"`
+			Key          string    `json:"key"`
+			By           string    `json:"by"`
+			IsSuperseded bool      `json:"is_superseded"`
+			IsReplaced   bool      `json:"replaced"`
+			At           time.Time `json:"at"`
 		}
 		if err := json.Unmarshal(r.Body, &body); err != nil {
 			return nil, fmt.Errorf("audit log row %d: %w", r.Seq, err)
@@ -317,10 +332,17 @@ func readEntryStates(ctx context.Context, q querier, target string, sameLog []st
 			state.isOnTarget = state.isOnTarget || r.Target == target
 			state.active++
 			byID[r.Seq] = state
-		case state == nil: // a damaged ledger, which its verification reports
+			if r.Run == routineRun {
+				state.backupNotedAt = body.At
+			}
+		case state == nil: // an expired note, or a damaged ledger, which its verification reports
 		case r.Kind == kindLift:
 			state.active--
 			state.ending = Ending{By: body.By, At: r.timestamp()}
+			state.isReplaced = r.Run == routineRun
+			if !body.IsReplaced {
+				state.ending.BackupNotedAt = state.backupNotedAt
+			}
 		default:
 			state.isSuperseded = body.IsSuperseded
 		}

@@ -59,6 +59,7 @@ var (
 	collected    = describe("mqhk_last_collection_timestamp_seconds", "When the agent produced these metrics.")
 	targetCount  = describe("mqhk_targets", "Configured targets by their state.", "state")
 	recoverable  = describe("mqhk_recoverable", "Always 1; the label answer is yes, after-restore, unknown, no or not-assessed, as in mqhk status.", "target", "answer")
+	lastBackup   = describe("mqhk_last_backup_timestamp_seconds", "When the last good backup was started, or 0 if backups are not reported with mqhk note backup-done.", "target")
 	runCount     = describe("mqhk_runs_total", "Runs of the task on one target since the agent started.", "task", "outcome")
 	lastSuccess  = describeTask("mqhk_last_success_timestamp_seconds", "When the task last succeeded, or 0 if never. In mode apply, dry runs do not count.")
 	lastDuration = describeTask("mqhk_last_run_duration_seconds", "Duration of the last run.")
@@ -96,6 +97,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 		}
 		states[target.State]++
 		out.gauge(recoverable, 1, target.Name, target.Recoverability.String())
+		if backup := target.LastBackup; backup != nil {
+			out.gauge(lastBackup, float64(max(backup.Started.Unix(), 0)), target.Name)
+		}
 		out.findings(fleet.Ungroup(target.Findings...))
 		for _, d := range target.Disks {
 			if d.Size > 0 {

@@ -58,6 +58,7 @@ type Evidence struct {
 	WhyDropped string
 	Watch      record.Watch
 	Tasks      []TaskEvidence // of the tasks that match the target
+	Backup     NotedBackup    // the zero value if none is reported
 	// RecoveryFindings are the open findings that count for recoverability; see [Found].
 	RecoveryFindings []finding.Finding
 	// Stores are those of the configuration. They are compared only if CompareStores is set,
@@ -85,7 +86,8 @@ type TaskEvidence struct {
 	BacksUp         bool
 	ReportsRecovery bool
 	InModeApply     bool
-	Window          time.Duration // the recovery window in the present configuration
+	StatedWindow    time.Duration // the recovery window in the present configuration
+	Window          time.Duration // StatedWindow, or the longer one of a promise or of the last good backup
 
 	At       time.Time // of its last run; zero if there is none
 	Expires  time.Time // when that run no longer counts
@@ -181,8 +183,8 @@ func Assess(e Evidence, known []finding.Finding) Assessment {
 		case verdict.State == Unproved:
 			verdict.Reason = "see the findings"
 		}
-		if _, hasWindow := e.WindowTask(); hasWindow && promise.name == finding.PromiseBackedUp {
-			verdict.Limitation = "for structures and configuration only; mqhk does not know when data or page set backups are taken"
+		if promise.name == finding.PromiseBackedUp && e.Backup.Started.IsZero() && e.keepsLogForBackups() {
+			verdict.Limitation = "for structures and configuration only; data or page set backups are not reported"
 		}
 		if promise.name == finding.PromiseRunning && e.Watch.IsReplicationUnchecked() {
 			verdict.Limitation = ReplicationNotChecked
@@ -440,13 +442,17 @@ func (e Evidence) backedUp() proof {
 	}
 	// With a recovery window, the backups have no notes that a task could check.
 	checksBackups := func(t TaskEvidence) bool { return t.BacksUp && t.Window == 0 }
-	return e.eachPlugin(checksBackups, func(t TaskEvidence) proof {
+	p := e.eachPlugin(checksBackups, func(t TaskEvidence) proof {
 		if !t.UnsavedSince.IsZero() && t.At.Sub(t.UnsavedSince) > e.MaxAge {
 			return gapf(t.At, "%s has found changes, but has saved nothing since %s", t.Name, FormatTime(t.UnsavedSince)).
 				withRemedy("The next apply saves the changes. `mqhk policy show --target {target}` shows whether the task applies, and whether a blackout postpones that.")
 		}
 		return proof{at: t.At}
 	})
+	if p.state() == NotApplicable && e.keepsLogForBackups() {
+		return proof{at: e.Backup.Started}
+	}
+	return p
 }
 
 // eachPlugin needs evidence from each plugin whose tasks can give it, because each covers

@@ -24,6 +24,8 @@ type Window struct {
 	Break recovery.BreakCause `json:"break,omitempty"`
 	// Promise is set if the policies now state a shorter window, but this one still binds.
 	Promise *record.Promise `json:"promise,omitempty"`
+	// LastBackup is the start of the last good backup, if that is older than any window. Seconds is then its age.
+	LastBackup time.Time `json:"last_backup,omitzero"`
 }
 
 // IsPromisedAt reports whether w binds at a time although the policies state a shorter window. w may be nil.
@@ -69,6 +71,7 @@ func TaskWindow(plan record.Target) *Window {
 	}
 	w = w.confirmedBy(plan.Findings)
 	w.Promise = recorded.Promise
+	w.LastBackup, _ = time.Parse(time.RFC3339, recorded.LastBackup) // usually absent
 	return w
 }
 
@@ -131,12 +134,16 @@ func (w Window) describeUsable() string {
 		return "The log is circular, so no backup can be rolled forward, and the recovery window does not apply."
 	}
 	length := humanize.Duration(w.Length())
+	keeper := "recovery window " + length
+	if !w.LastBackup.IsZero() {
+		keeper = "the log is kept for the last good backup"
+	}
 	if w.UsableSince.IsZero() {
-		return fmt.Sprintf("mqhk cannot say which backups can be rolled forward (recovery window %s): %s.", length, w.Reason)
+		return fmt.Sprintf("mqhk cannot say which backups can be rolled forward (%s): %s.", keeper, w.Reason)
 	}
 	usable := fmt.Sprintf("Backups started after %s can be rolled forward", formatMinute(w.UsableSince))
-	if w.HoldsFrom.IsZero() {
-		return fmt.Sprintf("%s (recovery window %s).", usable, length)
+	if w.HoldsFrom.IsZero() || !w.LastBackup.IsZero() {
+		return fmt.Sprintf("%s (%s).", usable, keeper)
 	}
 	switch w.Break {
 	case recovery.LogRestored:
@@ -168,6 +175,10 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 	if t.ReportedWindow.IsPromisedAt(e.Now) && t.ReportedWindow.Length() == t.Window && !e.Watch.Standby {
 		w.Promise = t.ReportedWindow.Promise
 	}
+	if e.isWindowOfBackup(t) {
+		w.LastBackup = e.Backup.Started
+		w.HoldsFrom = time.Time{}
+	}
 	return w
 }
 
@@ -196,6 +207,9 @@ func (e Evidence) windowOf(t TaskEvidence, storeFailures []finding.Finding) *Win
 
 	// If the length was changed since that run, log may have been deleted under either value.
 	since := e.Now.Add(-min(t.Window, reported.Length()))
+	if e.isWindowOfBackup(t) { // no run has deleted its log since
+		since = e.Backup.Started
+	}
 	since = slices.MaxFunc([]time.Time{since, reported.UsableSince, t.KeptSince}, time.Time.Compare)
 	w := &Window{Seconds: int64(t.Window.Seconds()), UsableSince: roundUp(since, time.Second)}
 	if since.Add(t.Window).After(roundUp(e.Now, time.Second)) { // a run rounds up too

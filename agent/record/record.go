@@ -247,6 +247,8 @@ type Window struct {
 	Break recovery.BreakCause `json:"break,omitempty"`
 	// Promise is present if the policies now state a shorter window, but this one still binds.
 	Promise *Promise `json:"promise,omitempty"`
+	// LastBackup is the start of the last good backup, if that is older than any window. Seconds is then its age.
+	LastBackup string `json:"last_backup,omitempty"`
 }
 
 // Promise says for how long an earlier recovery window binds. Its times are RFC 3339.

@@ -29,7 +29,7 @@ func encodeJSON(rec record.Record) (string, error) {
 	report := JSONReport{Record: rec, Targets: []JSONTarget{}}
 	for _, t := range rec.Targets {
 		if w := monitor.TaskWindow(t); w != nil && w.UsableSince.IsZero() {
-			t.Recovery.Window = &record.Window{Seconds: w.Seconds, Promise: t.Recovery.Window.Promise}
+			t.Recovery.Window = &record.Window{Seconds: w.Seconds, Promise: t.Recovery.Window.Promise, LastBackup: t.Recovery.Window.LastBackup}
 		}
 		report.Targets = append(report.Targets, JSONTarget{t, healthOf(rec, t), monitor.RecoverabilityOf(t).String()})
 	}

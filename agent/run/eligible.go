@@ -75,7 +75,7 @@ func Eligible(ctx context.Context, env operation.Env, target mq.Target, constrai
 	return result, nil
 }
 
-// withWindowRules returns the constraints with what a missing recovery window, or a promise, adds to them.
+// withWindowRules returns the constraints with what a missing recovery window, a promise or the last good backup adds to them.
 func withWindowRules(constraints []Constraint, target mq.Target, inventories []recovery.Inventory) []Constraint {
 	constraints = slices.Clone(constraints)
 	var stated time.Duration
@@ -83,8 +83,8 @@ func withWindowRules(constraints []Constraint, target mq.Target, inventories []r
 		constraints[i].Rule.LacksWindow = target.LacksWindow
 		stated = max(stated, c.Rule.RecoveryWindow)
 	}
-	if cutoff := recovery.CutoffOf(inventories, stated); cutoff.IsPromised() && len(constraints) > 0 {
-		constraints = append(constraints, constraints[0].ForPromise(cutoff.Window))
+	if cutoff := recovery.CutoffOf(inventories, stated); cutoff.ExceedsStated() && len(constraints) > 0 {
+		constraints = append(constraints, constraints[0].ForCutoff(cutoff))
 	}
 	return constraints
 }

@@ -80,7 +80,7 @@ func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p pro
 
 // planWithPromises returns the plan of a job, and the agent's own snapshot if it needs one. The snapshot is
 // made of the responses that the plugin has received, so no query is sent twice. If it shows that a promise
-// binds, the plugin plans again from the same responses.
+// or the last good backup binds, the plugin plans again from the same responses.
 func (r *runner) planWithPromises(ctx context.Context, j job, cache *querycache.Cache) (proposal, *snapshot.Snapshot, error) {
 	p, err := r.planJob(ctx, j, cache)
 	if err != nil || !j.needsSnapshot(p.Plan) {

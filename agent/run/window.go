@@ -138,7 +138,7 @@ func (j job) ruleOfAllTasks(advised time.Duration) recovery.RetentionRule {
 func (j job) isAboutBindingWindow(f finding.Finding) bool {
 	return f.Code == finding.OtherPolicyKeeps &&
 		slices.ContainsFunc(j.constraints, func(c Constraint) bool {
-			return c.IsWindowOnly && !c.Rule.LacksWindow && !c.IsPromise && c.Policy == f.Object
+			return c.IsWindowOnly && !c.Rule.LacksWindow && c.Cause == "" && c.Policy == f.Object
 		})
 }
 
@@ -210,11 +210,11 @@ func isOutdated(inv recovery.Inventory) bool {
 	return slices.ContainsFunc(inv.Backups.Past, func(p recovery.BackupPoint) bool { return !p.IsGiveUp && p.At.After(inv.Backups.Now) })
 }
 
-// windowRecord returns the state of the job's recovery window, or of the promise that binds it. It
+// windowRecord returns the state of the job's recovery window, or of the longer one that binds it. It
 // returns nil if there is neither.
 func (r *runner) windowRecord(ctx context.Context, j job, p proposal) *record.Window {
 	rule := j.task.RetentionRule()
-	if p.cutoff.IsPromised() {
+	if p.cutoff.ExceedsStated() {
 		rule.RecoveryWindow = p.cutoff.Window
 	}
 	if rule.RecoveryWindow == 0 || !j.task.UsesStrategy() || p.Snapshot.IsStandby() {
@@ -227,6 +227,7 @@ func (r *runner) windowRecord(ctx context.Context, j job, p proposal) *record.Wi
 		HoldsFrom:   formatRoundedUp(w.HoldsFrom),
 		Break:       w.Break,
 		Promise:     r.promiseRecord(ctx, j, p),
+		LastBackup:  formatRoundedUp(p.cutoff.LastBackup.Started),
 	}
 }
 

@@ -18,18 +18,18 @@ import (
 // is probably a mistyped window.
 const maxUsualPromise = 60 * 24 * time.Hour
 
-// withCutoff returns the job as it is bound by the promise of a cutoff, if that has one. A task that cleans a
-// disk takes the promised window as its own, so that its plugin moves that log to a store, and forecasts
+// withCutoff returns the job as it is bound by the promise or the last good backup of a cutoff. A task that cleans a
+// disk takes the cutoff's window as its own, so that its plugin moves that log to a store, and forecasts
 // the disk with it. On z/OS, a window also changes what notes keep, so the promise is a separate constraint.
 func (j job) withCutoff(cutoff recovery.Cutoff) job {
-	if !cutoff.IsPromised() || cutoff.Window <= j.keptWindow() {
+	if !cutoff.ExceedsStated() || cutoff.Window <= j.keptWindow() {
 		return j
 	}
 	if j.hasLogDisk() {
 		return j.withOwnWindow(cutoff.Window)
 	}
 	j.target.RecoveryWindow = max(j.target.RecoveryWindow, cutoff.Window)
-	j.constraints = append(slices.Clip(j.constraints), j.constraints[0].ForPromise(cutoff.Window))
+	j.constraints = append(slices.Clip(j.constraints), j.constraints[0].ForCutoff(cutoff))
 	return j
 }
 

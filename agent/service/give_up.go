@@ -26,8 +26,9 @@ type GiveUpRequest struct {
 
 // resolvedGiveUp is the give-up for one log.
 type resolvedGiveUp struct {
-	note        ledger.Note
-	usableSince time.Time
+	note         ledger.Note
+	usableSince  time.Time
+	passedBackup recovery.LastBackup // the zero value unless the give-up includes the last good backup
 }
 
 // GiveUp records that no backup from before a time will be rolled forward. It does so for all targets
@@ -80,6 +81,9 @@ func (s *Service) GiveUp(ctx context.Context, request GiveUpRequest) (Receipt, e
 		giveUp.note.GiveUp.Targets = append(giveUp.note.GiveUp.Targets, name)
 		if !giveUp.usableSince.IsZero() {
 			receipt.UsableSince[name] = giveUp.usableSince
+		}
+		if !giveUp.passedBackup.IsZero() {
+			receipt.warnf("this gives up %s of %s", giveUp.passedBackup, name)
 		}
 		if i == 0 {
 			notes = append(notes, giveUp.note)
@@ -180,7 +184,7 @@ func (s *Session) resolveGiveUp(ctx context.Context, before time.Time) (resolved
 	if before.After(now.Add(time.Second)) { // advice rounds its times up
 		return resolvedGiveUp{}, InvalidErrorf("--before %s is after the current time, %s", before.Format(time.RFC3339), now.UTC().Format(time.RFC3339))
 	}
-	inventories, err := s.observeForGiveUp(ctx)
+	inventories, err := s.observeBackups(ctx)
 	if err != nil {
 		return resolvedGiveUp{}, err
 	}
@@ -204,7 +208,11 @@ func (s *Session) resolveGiveUp(ctx context.Context, before time.Time) (resolved
 	if s.target.LacksWindow { // all later log stays
 		window = recovery.AdvisedWindow
 	}
-	return resolvedGiveUp{note, usableAfter(giveUp.ApplyTo(inventories), window)}, nil
+	resolved := resolvedGiveUp{note: note, usableSince: usableAfter(giveUp.ApplyTo(inventories), window)}
+	if backup := inventories[0].Backups.LastBackup; backup.IsPassedBy(giveUp) {
+		resolved.passedBackup = backup
+	}
+	return resolved, nil
 }
 
 // usableAfter returns the time after which a backup must have been started to stay usable under the stated
@@ -217,15 +225,16 @@ func usableAfter(inventories []recovery.Inventory, window time.Duration) time.Ti
 	return recovery.WindowOf(inventories, recovery.RetentionRule{RecoveryWindow: cutoff.Window, HasStore: true}).UsableSince
 }
 
-// observeForGiveUp returns the inventories of the session's target, with their backup points.
-func (s *Session) observeForGiveUp(ctx context.Context) ([]recovery.Inventory, error) {
+// observeBackups returns the inventories of the session's target, with their backup points. It returns an
+// error of the kind [Invalid] if mqhk keeps no log for the backups of that target.
+func (s *Session) observeBackups(ctx context.Context) ([]recovery.Inventory, error) {
 	env := s.RunOptions(connect.Plan).Env
 	target, err := env.WithPromises(ctx, s.target)
 	if err != nil {
 		return nil, ClassifyLedgerError(err)
 	}
 	if target.RecoveryWindow == 0 && target.Platform == mq.ZOS {
-		return nil, InvalidErrorf(`no recovery window keeps the log of %s; end the notes of the backups instead, with "mqhk note end"`, target.Name)
+		return nil, InvalidErrorf(`no recovery window keeps the log of %s; add and end the notes of its backups instead, with "mqhk note pageset-backup" and "mqhk note end"`, target.Name)
 	}
 	ctx, cancel := withRunTimeout(ctx, policies.DefaultTimeout)
 	defer cancel()

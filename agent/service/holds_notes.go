@@ -32,6 +32,8 @@ type Receipt struct {
 	// UsableSince has, for each target of a give-up, the time after which a backup must have been started
 	// to stay usable. It lacks a target whose recovery window is "0s", or for which mqhk cannot tell.
 	UsableSince map[string]time.Time `json:"usable_since,omitempty"`
+	// IsUnchanged is set if a backup was not noted, because the note in Notes has no earlier start.
+	IsUnchanged bool `json:"unchanged,omitempty"`
 	// Unprotected says why the log that the entry needs can be lost although it was recorded.
 	Unprotected string `json:"unprotected,omitempty"`
 	// Unreached says why no run on the target may ever see the entry.

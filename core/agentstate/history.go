@@ -30,6 +30,7 @@ const (
 	GiveUpPointKind       = "giveup_point"       // the point of a [recovery.GiveUp]
 	ReleasedElsewhereKind = "released_elsewhere" // At is [recovery.BackupHistory.ReleasedElsewhere]
 	PromiseKind           = "promise"            // a [recovery.Promise]; Position has its seconds, and Segment its state
+	LastBackupKind        = "last_backup"        // At is the start of a [recovery.LastBackup], and Position its interval in seconds
 	// UnneededKind says that no recovery needed the segment. Only a transcript of 0.1.0 or 0.2.0 has such rows.
 	UnneededKind = "unneeded"
 )
@@ -156,6 +157,11 @@ func FromPromise(p recovery.Promise) Observation {
 	return o
 }
 
+// FromLastBackup returns the row of the last good backup.
+func FromLastBackup(b recovery.LastBackup) Observation {
+	return Observation{At: b.Started.UTC(), Kind: LastBackupKind, Position: strconv.FormatInt(int64(b.Interval/time.Second), 10)}
+}
+
 // AddTo adds the row to a history, if it is about the recovery window. The point is not yet located.
 func (o Observation) AddTo(h *recovery.BackupHistory) {
 	point := recovery.BackupPoint{
@@ -182,6 +188,11 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 	case PromiseKind:
 		seconds, _ := strconv.ParseInt(o.Position, 10, 64) // a window of 0 binds nothing
 		h.Promises = append(h.Promises, recovery.Promise{Seconds: seconds, At: o.At, IsEnded: o.Segment == promiseEnded, IsGivenUp: o.Lineage == promiseGivenUp})
+	case LastBackupKind: // a transcript may have an older one than the ledger
+		seconds, _ := strconv.ParseInt(o.Position, 10, 32) // 0 means unknown
+		if o.At.After(h.LastBackup.Started) {
+			h.LastBackup = recovery.LastBackup{Started: o.At, Interval: time.Duration(seconds) * time.Second}
+		}
 	case UnneededKind: // the recovery points were after the segment, so to keep it is safe
 		h.Past = slices.DeleteFunc(h.Past, func(p recovery.BackupPoint) bool { return p.At.Equal(o.At) })
 		h.Past = append(h.Past, point)
@@ -240,8 +251,8 @@ func DecodeHistory(body []byte) iter.Seq2[Observation, error] {
 }
 
 // WithBackupPoints returns the HISTORY response of a transcript with the rows of the ledger's response to
-// [BackupPointsQuery]. If history has backup points of its own, only the promises and give-ups are added. If
-// either is invalid, nothing is.
+// [BackupPointsQuery]. If history has backup points of its own, only the promises, the give-ups and the last
+// good backup are added. If either is invalid, nothing is.
 //
 // Only the give-ups of the ledger release log, because one in a transcript may have been taken back since.
 // That one merely explains why log is gone.
@@ -275,7 +286,7 @@ func WithBackupPoints(history, points []byte) []byte {
 		for _, o := range added {
 			rows = withGiveUp(rows, o)
 		}
-		added = slices.DeleteFunc(added, func(o Observation) bool { return o.Kind != PromiseKind })
+		added = slices.DeleteFunc(added, func(o Observation) bool { return o.Kind != PromiseKind && o.Kind != LastBackupKind })
 	}
 	return EncodeHistory(slices.Values(append(added, rows...)))
 }

@@ -20,6 +20,7 @@ const (
 	Saved              = "saved"                // the segment was saved by other means
 	Shipped            = "shipped"              // the segment, or on z/OS a set of backups, was sent to another site
 	GiveUp             = "give-up"              // no backup from before a time will be rolled forward; plugins see it only in the history
+	BackupDone         = "backup-done"          // a backup has succeeded; plugins see it only in the history
 	Replayed           = "replayed"             // a backup queue manager has replayed the log up to the segment
 )
 

@@ -49,7 +49,9 @@ var structureCatalog = []Entry{
 		Remedy:  "Back it up: apply the cfbackup task, or issue `BACKUP CFSTRUCT({object})`."},
 	{Code: BackupLate, Severity: Warning,
 		Breaks: PromiseBackedUp,
-		Meaning: "The last backup of a CF structure is older than twice the backup interval. " +
+		Meaning: "The last good backup that `mqhk note backup-done` has reported is older than the recovery window, or can no longer be relied on. " +
+			"See docs/guides/backups.md#report-each-good-backup.\n\n" +
+			"On z/OS, the finding can also mean that the last backup of a CF structure is older than twice the backup interval. " +
 			"When that backup is more than a day old, the finding is critical; MQ itself then issues CSQE041E.\n\n" +
 			"The finding is also reported if the last noted backup of a member's page sets is older than twice the interval between page set backups.",
 		Remedy: "Check that the scheduled applies of the cfbackup task take place, and that their backups succeed. " +

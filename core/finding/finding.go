@@ -114,6 +114,9 @@ const Authority = "authority"
 // RecoveryWindow is the object of a finding that concerns only the backups in a recovery window.
 const RecoveryWindow = "recovery window"
 
+// LastBackup is the object of a [BackupLate] finding about the last good backup that a site has reported.
+const LastBackup = "last good backup"
+
 // DiskSpace is the object of an [ImagesNotRecorded] finding that the images lack room, or would free none.
 const DiskSpace = "disk space"
 

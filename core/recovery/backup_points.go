@@ -40,7 +40,8 @@ type BackupHistory struct {
 	// ReleasedBefore is the time of the newest point from which any host has kept a window.
 	ReleasedBefore time.Time
 	// Promises has those of the ledger, and those of the file beside the log.
-	Promises []Promise
+	Promises   []Promise
+	LastBackup LastBackup
 	// ReleasedElsewhere is the time before which a host with another ledger has had the right to remove the
 	// log of backups. It explains why that log is gone, but releases none.
 	ReleasedElsewhere time.Time
@@ -81,11 +82,11 @@ func (h BackupHistory) ages() []time.Duration {
 	return ages
 }
 
-// windowStart returns the index of the last point before a window began. If there is none, it
-// returns 0 and false.
+// windowStart returns the index of the last point before both a window and the last good backup began.
+// If there is none, it returns 0 and false.
 func (h BackupHistory) windowStart(window time.Duration) (int, bool) {
 	for i, age := range slices.Backward(h.ages()) {
-		if age >= window {
+		if age >= window && h.LastBackup.follows(h.Past[i], h.Now) {
 			return i, true
 		}
 	}

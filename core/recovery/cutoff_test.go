@@ -69,3 +69,31 @@ func TestCutoffKeepsPromises(t *testing.T) {
 		}
 	})
 }
+
+// Runs come at any interval, so that points are thinned out and expire. Backups are noted some runs after
+// their start, and then stop. The last good one keeps its log, and no much older log is kept.
+func TestCutoffKeepsLastBackup(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		interval := rapid.SampledFrom([]time.Duration{10 * time.Minute, 24 * time.Hour}).Draw(t, "interval")
+		window := time.Duration(upTo(t, 3, "runs in the window")) * interval
+		inv := Inventory{Segments: []Segment{{From: 1, To: 1000, State: Current}}}
+		history := &inv.Backups
+		start := time.Date(2026, 1, 1, 2, 0, 0, 0, time.UTC)
+		var noted int // the run after which the last good backup was started, plus one
+		for run := range 2 * maxSparePoints {
+			history.Now = start.Add(time.Duration(run) * interval)
+			history.HasPresent = true
+			history.Present = BackupPoint{From: Position(run + 1), KeepFrom: Position(run + 1)}
+			if run > 3 && run < 30 && oneIn(t, 5, "note") {
+				noted = max(noted, run-upTo(t, 3, "runs during the backup"))
+				history.LastBackup.Started = start.Add(time.Duration(noted-1)*interval + time.Minute)
+			}
+			cutoff := history.Cutoff(window)
+			oldest := min(noted, run+1-int(window/interval)) - int(pointResolution/interval)
+			if noted > 0 && (cutoff.From > Position(noted) || oldest > 0 && cutoff.From < Position(oldest)) {
+				t.Fatalf("run %d keeps the log from %d, but the last good backup needs it from %d", run, cutoff.From, noted)
+			}
+			history.Past, _ = PointsToRecord(inv, []RetentionRule{{RecoveryWindow: cutoff.Window}})
+		}
+	})
+}

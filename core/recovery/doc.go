@@ -15,8 +15,9 @@
 //
 // mqhk cannot see the site's backups. A recovery window keeps the log of all that were started
 // within some time, from the last [BackupPoint] that a run recorded before that time. An
-// apply makes its window a [Promise], which a shorter window does not take back. Only a [GiveUp]
-// releases the log of a backup sooner. [BackupHistory.Cutoff] combines the three.
+// apply makes its window a [Promise], which a shorter window does not take back. The [LastBackup]
+// that the site has reported as good keeps its log beyond the window. Only a [GiveUp] releases the log
+// of a backup sooner. [BackupHistory.Cutoff] combines the four.
 //
 // The package does no I/O and reads no clock. The packages under core/observe put the
 // segments in order and locate the recovery points beforehand.

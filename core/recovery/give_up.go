@@ -76,6 +76,9 @@ func (g GiveUp) ApplyTo(inventories []Inventory) []Inventory {
 		if point, ok := g.Points[inv.QueueManager]; ok {
 			history.Past = InsertGiveUp(history.Past, point)
 		}
+		if history.LastBackup.IsPassedBy(g) {
+			history.LastBackup = LastBackup{}
+		}
 		history.Promises = slices.Clone(history.Promises)
 		for n, p := range history.Promises {
 			history.Promises[n].IsGivenUp = p.IsGivenUp || p.IsPassedBy(g.Passes)

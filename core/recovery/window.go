@@ -195,7 +195,7 @@ func (d *decider) checkWindow() {
 		return
 	}
 	if why, remedy, edit := d.windowObstacle(d.rule); why != "" {
-		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "the recovery window of %s cannot be fully covered: %s", humanize.Duration(window), why).
+		f := finding.ForTarget(d.QueueManager, finding.SegmentAtRisk, "%s cannot be fully covered: %s", d.describeWindow(), why).
 			About(finding.RecoveryWindow).WithRemedy("%s", remedy).WithEdit(edit)
 		d.findings = append(d.findings, f)
 		return
@@ -204,6 +204,14 @@ func (d *decider) checkWindow() {
 	if f, isLost := d.windowLoss(); isLost && d.lastGap() < d.firstNeeded { // a gap in the needed log has its own finding
 		d.findings = append(d.findings, f)
 	}
+}
+
+// describeWindow names the rule's window in a finding.
+func (d *decider) describeWindow() string {
+	if d.Backups.IsForLastBackup(d.rule.RecoveryWindow) {
+		return "the time since the last good backup"
+	}
+	return "the recovery window of " + humanize.Duration(d.rule.RecoveryWindow)
 }
 
 // WindowLoss returns the finding for a recovery window that has lost log, or false.
@@ -249,8 +257,8 @@ func (d *decider) windowLoss() (finding.Finding, bool) {
 		usableFor = d.Backups.Now.Sub(points[first].At)
 	}
 	f := finding.ForTarget(d.QueueManager, finding.SegmentMissing,
-		"%s is inside the recovery window of %s, but %s: backups up to at least %s cannot be rolled forward",
-		what, humanize.Duration(d.rule.RecoveryWindow), why, point.At.UTC().Format(time.RFC3339)).
+		"%s is inside %s, but %s: backups up to at least %s cannot be rolled forward",
+		what, d.describeWindow(), why, point.At.UTC().Format(time.RFC3339)).
 		WithMeasurement(usableFor.Truncate(time.Second).Seconds(), finding.Seconds).
 		WithRemedy("Take a new backup now, and find out what removed or damaged the log. Restore it if you have a copy; otherwise see %s.", page)
 	if known.IsChanged() && d.hasGoodCopy(known) {
@@ -328,14 +336,19 @@ var KeptWithoutWindow = Verdict{Keep, Reason(finding.WindowMissing), "a backup m
 func (inv Inventory) NeedsWindow() bool { return len(inv.Segments) > 0 && inv.Remover != ByManager }
 
 func (d *decider) newWindowRange() windowRange {
-	window := d.rule.RecoveryWindow
 	if d.Remover == ByManager {
-		window = 0
+		return windowRange{from: AfterLog}
 	}
+	window := d.rule.RecoveryWindow
 	cutoff := d.Backups.cutoffAt(window)
 	text := fmt.Sprintf("needed for the backups of the last %s", humanize.Duration(window))
+	unknown := "; mqhk has no run from the start of that time"
+	if d.Backups.IsForLastBackup(window) {
+		text = "needed for " + d.Backups.LastBackup.String()
+		unknown = "; mqhk has no run from before that time"
+	}
 	if !cutoff.isKnown {
-		text = "may be " + text + "; mqhk has no run from the start of that time"
+		text = "may be " + text + unknown
 	}
 	return windowRange{cutoff.From, Verdict{Keep, ReasonWindow, text}}
 }

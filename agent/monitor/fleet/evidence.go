@@ -126,6 +126,7 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 	}
 	minAge := cmp.Or(f.config.MaxAge, monitor.DefaultMaxAge)
 	e := monitor.Evidence{Now: now, Configured: true, Watch: f.watches[target.Name], Stores: f.stores, MaxAge: minAge}
+	e.Backup = f.notedBackup(target.Name, now)
 	e.CompareStores = !f.config.IsLocalElsewhere[target.Name]
 	for _, task := range tasks {
 		if task.Plugin == "" {
@@ -163,6 +164,7 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.InModeApply = task.mode == policies.Apply
 	t.ReportsRecovery = task.ReportsRecovery()
 	if t.ManagesLog {
+		t.StatedWindow = task.RecoveryWindow
 		t.Window = task.RecoveryWindow
 	}
 	if runs == nil || runs.last == nil {
@@ -178,6 +180,9 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.ReportedWindow = runs.last.window
 	if w := t.ReportedWindow; w.IsPromisedAt(e.Now) {
 		t.Window = max(t.Window, w.Length())
+	}
+	if t.ReportedWindow != nil { // otherwise no run has checked the backup's log yet
+		t.Window = max(t.Window, e.Backup.WindowAt(e.Now))
 	}
 	if runs.success.orZero().recoverable != monitor.NotAssessed { // a plugin may answer without declaring it
 		t.ReportsRecovery = true

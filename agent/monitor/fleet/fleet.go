@@ -97,8 +97,9 @@ type Fleet struct {
 	leases        map[[2]string]ledger.ExpiredLease // by target and task
 	watches       map[string]record.Watch           // by target
 
-	givenUpSince map[string]time.Time    // likewise; see [ledger.Ledger.GivenUpSince]
-	agentRules   map[string][]agentRules // likewise
+	givenUpSince map[string]time.Time     // likewise; see [ledger.Ledger.GivenUpSince]
+	backupNotes  map[string][]ledger.Note // likewise
+	agentRules   map[string][]agentRules  // likewise
 	tasks        []expectedTask
 	stores       []monitor.Store
 	unknownNames []finding.Finding
@@ -223,9 +224,14 @@ func (f *Fleet) read(ctx context.Context, s *Status) error {
 	if err != nil {
 		return err
 	}
+	backupNotes, err := f.ledger.BackupNotes(ctx)
+	if err != nil {
+		return err
+	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.watches = watches
+	f.backupNotes = backupNotes
 	f.givenUpSince = givenUpSince
 	f.agentRules = rulesByTarget(agents)
 	s.hasWatches = true

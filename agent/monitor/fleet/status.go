@@ -68,8 +68,9 @@ type Target struct {
 	Findings       []Finding              `json:"findings"`       // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
-	Window         *monitor.Window        `json:"window,omitempty"` // nil without a recovery window
-	IsCircular     bool                   `json:"-"`                // see [monitor.Evidence.IsCircular]
+	Window         *monitor.Window        `json:"window,omitempty"`      // nil without a recovery window
+	LastBackup     *monitor.LastBackup    `json:"last_backup,omitempty"` // nil if mqhk keeps no log for backups
+	IsCircular     bool                   `json:"-"`                     // see [monitor.Evidence.IsCircular]
 	// ReplicationNotChecked is set for a standby whose replication mqhk cannot see. That is no alarm.
 	ReplicationNotChecked bool `json:"replication_not_checked,omitempty"`
 	// LogBytesFreed24h is the size of the segments that the applies of the last 24 hours have deleted.
@@ -286,7 +287,11 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 	t.Findings = append(t.Findings, stallFindings(f.watches[t.Name], now)...)
 	t.Findings = append(t.Findings, f.unattendedFindings(t.Name, now)...)
 	evidence.RecoveryFindings = recoveryFindings(t.Findings)
+	if late, ok := evidence.LateBackup(); ok && t.Successor == "" {
+		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: late})
+	}
 	t.assess(target, evidence)
+	t.LastBackup = evidence.LastBackup()
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
 	t.IsCircular = evidence.IsCircular()
 	t.isStandby = evidence.Watch.Standby

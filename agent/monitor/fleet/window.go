@@ -4,6 +4,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -27,6 +28,22 @@ func (f *Fleet) keptSince(target, task string, now time.Time) time.Time {
 		}
 	}
 	return since
+}
+
+// notedBackup returns the last good backup of a target's log, or the zero value.
+func (f *Fleet) notedBackup(target string, now time.Time) monitor.NotedBackup {
+	notes := slices.Clone(f.backupNotes[target])
+	for _, name := range f.sameLog(target) {
+		notes = append(notes, f.backupNotes[name]...)
+	}
+	n, ok := ledger.LatestBackup(notes)
+	if !ok {
+		return monitor.NotedBackup{}
+	}
+	return monitor.NotedBackup{
+		Note: n.ID, NotedAt: n.At, Started: n.Backup.Started,
+		IsGivenUp: n.IsGivenUpAt(now), WasConfirmed: n.Backup.IsConfirmed && !n.IsAdopted,
+	}
 }
 
 // keptByRun returns the time after which a backup must have been started, if a task has left its log

@@ -412,7 +412,8 @@ func (w *Watch) readEntries(ctx context.Context) (holds []ledger.Hold, notes []l
 		notes = append(notes, ownNotes...)
 	}
 	return holds, slices.DeleteFunc(notes, func(n ledger.Note) bool {
-		return n.IsGiveUp() || n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.TraitsOf(w.target.Platform).ShippedLogsAreKept
+		isKeptAnyway := n.Kind == ledger.BackupDone && !n.Backup.KeepsMoreLog
+		return n.IsGiveUp() || isKeptAnyway || n.Kind == ledger.Saved || n.Kind == ledger.Shipped && !drivers.TraitsOf(w.target.Platform).ShippedLogsAreKept
 	}), nil
 }
 

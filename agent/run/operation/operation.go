@@ -91,14 +91,21 @@ func (e Env) AgentTime(ctx context.Context, target mq.Target) (time.Time, error)
 	return e.Clock(ctx, target)
 }
 
-// WithPromises returns the target with a RecoveryWindow that covers the promises in the ledger. An observation
-// of z/OS would otherwise read neither them nor the backup points.
+// WithPromises returns the target with a RecoveryWindow that covers the promises in the ledger, and is not 0 if
+// a good backup is noted. An observation of z/OS would otherwise read neither these nor the backup points.
 func (e Env) WithPromises(ctx context.Context, target mq.Target) (mq.Target, error) {
 	if !drivers.TraitsOf(target.Platform).ReadsLogOnDemand {
 		return target, nil
 	}
 	longest, err := e.Ledger.LongestPromise(ctx, target.Name)
 	target.RecoveryWindow = max(target.RecoveryWindow, longest)
+	if err != nil || target.RecoveryWindow > 0 {
+		return target, err
+	}
+	_, hasBackup, err := e.Ledger.LastBackup(ctx, target.Name, ledger.Sidecar{})
+	if hasBackup {
+		target.RecoveryWindow = time.Second
+	}
 	return target, err
 }
 

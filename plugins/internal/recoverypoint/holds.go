@@ -13,8 +13,8 @@ import (
 // openEndedWait is how long a note, or a hold without an end, is expected to last.
 const openEndedWait = 7 * day
 
-// holdForecast says how the log grows while a hold, a note or the lack of a recovery window keeps it on
-// the disk. Its wait is 0 if none does.
+// holdForecast says how the log grows while a hold, a note, the last good backup or the lack of a recovery
+// window keeps it on the disk. Its wait is 0 if none does.
 type holdForecast struct {
 	windowForecast
 	keeper string // describes the hold or note
@@ -55,6 +55,14 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 			forecast.hasEnd = hasEnd
 		}
 	}
+	if window := p.windowOnDisk(); window > 0 && inventory.Backups.IsForLastBackup(window) {
+		forecast.from = min(forecast.from, inventory.Backups.Cutoff(window).From)
+		forecast.wait = max(forecast.wait, timeUntilNextBackup(inventory.Backups))
+		if forecast.keeper == "" || forecast.hasEnd {
+			forecast.keeper = inventory.Backups.LastBackup.String()
+		}
+		forecast.hasEnd = false
+	}
 	if p.Request.Retention.LacksWindow {
 		forecast.from = 0
 		forecast.wait = max(forecast.wait, openEndedWait)
@@ -62,6 +70,16 @@ func (p Planner) forecastHolds(logPerDay int64) holdForecast {
 		forecast.hasEnd = false
 	}
 	return forecast
+}
+
+// timeUntilNextBackup returns when a later backup is expected to release the log of the last good one. That
+// is after the same interval as before, unless it is more than a day overdue.
+func timeUntilNextBackup(history recovery.BackupHistory) time.Duration {
+	wait := history.LastBackup.Interval - history.Now.Sub(history.LastBackup.Started)
+	if wait < -day {
+		return openEndedWait
+	}
+	return max(wait, day)
 }
 
 // mediaPointBeforeRun returns where the media recovery point was before this run's images, or 0 if

@@ -238,7 +238,7 @@ func (p Planner) imageOption(ctx context.Context, input space.Input) *sdk.ImageO
 	if option.IsTaken() || isSame {
 		return option
 	}
-	relaxed.Decision = recovery.Decide([]recovery.Inventory{p.inventory()}, relaxed.Request.Retention)
+	relaxed.Decision = recovery.Decide([]recovery.Inventory{p.inventory().WithLastBackup(recovery.LastBackup{})}, relaxed.Request.Retention)
 	input.Removals, _ = relaxed.removals(relaxed.Decision.Managers[0])
 	option = relaxed.imageOptionUnderRule(ctx, input)
 	option.NeedsLimitsLifted = true
@@ -518,7 +518,7 @@ func (p Planner) describeImages(lag mediaLag, units openUnits, history sdk.Image
 	images.IsHeld = images.IsHeld || waitsForCopy && p.isStoreUnreadable()
 	firstKept := superfluous[len(images.Removals)]
 	images.KeptBy = fmt.Sprintf("%s (%s)", firstKept.ID, keeps.Explanation)
-	relaxed, _ := p.withoutLimits().removalsAfterImages(after, superfluous)
+	relaxed, _ := p.withoutLimits().removalsAfterImages(after.WithLastBackup(recovery.LastBackup{}), superfluous)
 	images.IsDelayed = len(relaxed) >= len(superfluous) && !finding.Has(p.Decision.Findings, finding.LimitReached)
 	byTomorrow, _ := p.withLimitsOfTwoRuns().removalsAfterImages(after, superfluous)
 	images.FreesSoon = images.IsDelayed && len(byTomorrow) >= len(superfluous)

@@ -17,16 +17,25 @@ type windowForecast struct {
 
 func (f windowForecast) growth() int64 { return int64(float64(f.bytesPerDay) * f.wait.Hours() / 24) }
 
-// forecastWindow returns the forecast for the log that stays after the given number of removals.
-func (p Planner) forecastWindow(removals int, samples []sdk.LogSample) windowForecast {
-	inventory := p.inventory()
+// windowOnDisk returns the longest recovery window whose log stays on the disk, or 0.
+func (p Planner) windowOnDisk() time.Duration {
+	if p.inventory().Remover != recovery.ByHousekeeper {
+		return 0
+	}
 	var window time.Duration
 	for _, rule := range slices.Concat([]recovery.RetentionRule{p.Request.Retention}, p.Request.Storage.OtherRules) {
 		if !p.Request.Retention.ArchivesWindow() && !rule.ArchivesWindow() {
 			window = max(window, rule.RecoveryWindow)
 		}
 	}
-	if window == 0 || inventory.Remover != recovery.ByHousekeeper {
+	return window
+}
+
+// forecastWindow returns the forecast for the log that stays after the given number of removals.
+func (p Planner) forecastWindow(removals int, samples []sdk.LogSample) windowForecast {
+	inventory := p.inventory()
+	window := p.windowOnDisk()
+	if window == 0 || inventory.Backups.IsForLastBackup(window) { // that log does not go by age; see forecastHolds
 		return windowForecast{}
 	}
 	for _, s := range inventory.Segments {

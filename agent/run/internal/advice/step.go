@@ -88,7 +88,9 @@ func (r Request) explain(step recovery.Step, entry record.ReclaimStep) string {
 		text = "Lift the limits on what one run deletes. They protect against wrong recovery points, so check the recovery points first."
 	case recovery.CostStore:
 		text = fmt.Sprintf("Move the log that waits for a copy to %s.", store)
-		if step.Rule.RecoveryWindow > 0 {
+		if backups := r.Snapshot.Inventories[0].Backups; backups.IsForLastBackup(step.Rule.RecoveryWindow) {
+			text = fmt.Sprintf("Move the log of %s to %s.", backups.LastBackup, store)
+		} else if step.Rule.RecoveryWindow > 0 {
 			text = fmt.Sprintf("Move the log of the recovery window to %s.", store)
 		}
 	case recovery.CostMediaRecovery:
@@ -129,6 +131,8 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 			"NAME is the oldest segment that the backup needs; see docs/guides/backups.md#notes."
 	)
 	var text string
+	backup := r.Snapshot.Inventories[0].Backups.LastBackup
+	remaining := step.Inventories[0].Backups
 	switch window := step.Rule.RecoveryWindow; {
 	case window == 0:
 		text = "No recovery window keeps the log of a backup, so this gives up every backup that has no note. " + fmt.Sprintf(note, r.Task.Target.Name)
@@ -141,7 +145,7 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 		text = "This gives up the backups from before the time in the command, unless they have a note. mqhk cannot say which later ones can be rolled forward; see the findings."
 	case step.Cost == recovery.CostWindow:
 		text = fmt.Sprintf("This gives up the backups that were started before %s and have no note: they can never be rolled forward. ", usableSince.Format(layout))
-		if window > r.StatedWindow { // a promise covers only some of them
+		if window > r.StatedWindow { // a promise or the last good backup covers only some of them
 			text += "Later backups remain usable for as long as before."
 		} else {
 			text += fmt.Sprintf("Later backups remain usable until they are %s old.", humanize.Duration(window))
@@ -149,6 +153,9 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 		text += " If you have no later backup, take one as soon as the apply has ended."
 	default:
 		text = fmt.Sprintf("This gives up no backup of the recovery window: those started after %s remain usable.", usableSince.Format(layout))
+	}
+	if !backup.IsZero() && remaining.LastBackup.IsZero() {
+		text = fmt.Sprintf("This gives up %s. If there is time, first take a new backup, report it with `mqhk note backup-done`, and look at the options again. ", backup) + text
 	}
 	if step.Rule.Unsaved == recovery.DeleteUnsaved && r.Rule.Unsaved != recovery.DeleteUnsaved {
 		text = "No copy of the deleted log will exist. " + text

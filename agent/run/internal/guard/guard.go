@@ -15,7 +15,6 @@ package guard
 
 import (
 	"slices"
-	"time"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
@@ -34,26 +33,29 @@ type Constraint struct {
 	// IsWindowOnly is set if Rule is that of the constrained task, with another recovery window: for
 	// example that of Policy, which is in mode plan.
 	IsWindowOnly bool
-	// IsPromise is set if that window is the promise of earlier applies. Policy is then that of the task.
-	IsPromise bool
+	// Cause is set if no policy states that window, and names what does. Policy is then that of the task.
+	Cause string
 	// Instance is set if Rule is from another target that has the same log, and names that target.
 	Instance string
 }
 
-// ForPromise returns the constraint that makes the task of c keep the log of a promised window.
-func (c Constraint) ForPromise(window time.Duration) Constraint {
-	c.Rule.RecoveryWindow = window
+// ForCutoff returns the constraint that makes the task of c keep the log of a promise or of the last good backup.
+func (c Constraint) ForCutoff(cutoff recovery.Cutoff) Constraint {
+	c.Rule.RecoveryWindow = cutoff.Window
 	c.Rule.MaxDeletes = 0 // c has the limits
 	c.Rule.MaxPercent = 0
 	c.IsWindowOnly = true
-	c.IsPromise = true
+	c.Cause = "the earlier recovery window"
+	if !cutoff.LastBackup.IsZero() {
+		c.Cause = "the last good backup"
+	}
 	return c
 }
 
 // keeper names what keeps the segments that c keeps.
 func (c Constraint) keeper() string {
-	if c.IsPromise {
-		return "the earlier recovery window"
+	if c.Cause != "" {
+		return c.Cause
 	}
 	if c.Instance != "" {
 		return "policy " + c.Policy + " for " + c.Instance + ", which has the same log"

@@ -82,17 +82,18 @@ func (a *app) noteCommand() *cobra.Command {
 together with the log position at that time. Call it from such a job; the help of
 each kind of note says when.
 
-If the policy sets recovery_window, your regular backups need no notes. You still
-need a note for a backup that you keep for longer than the recovery window, and
-for a backup queue manager. To free the log of backups before the recovery window
-does, use "mqhk note give-up". See docs/guides/backups.md.`
+The recovery window keeps the log of your regular backups. Report each good one
+with "mqhk note backup-done", so that mqhk notices if they stop. You need another
+note for a backup that you keep for longer than the recovery window, and for a
+backup queue manager. To free the log of backups before the recovery window does,
+use "mqhk note give-up". See docs/guides/backups.md.`
 	cmd.AddCommand(
 		a.noteKindCommand(ledger.DataBackup, "Record a backup of the queue manager's data and keep the log that it needs", backupHelp),
 		a.noteKindCommand(ledger.PageSetBackup, "Record a page set backup (z/OS) and keep the log that it needs", pageSetHelp),
 		a.noteKindCommand(ledger.Saved, "Record that a segment was saved outside mqhk", savedHelp),
 		a.noteKindCommand(ledger.Shipped, "Record that a segment or a z/OS recovery set was sent to another site", shippedHelp),
 		a.noteKindCommand(ledger.Replayed, "Record how far another site has replayed the log", replayedHelp),
-		a.giveUpCommand(), a.listCommand("List active notes", a.noteList), a.noteEndCommand())
+		a.backupDoneCommand(), a.giveUpCommand(), a.listCommand("List active notes", a.noteList), a.noteEndCommand())
 	return cmd
 }
 
@@ -187,6 +188,9 @@ func (a *app) noteEndCommand() *cobra.Command {
 backup has been discarded, its log can be deleted from the next run onwards.
 "mqhk note list" shows the target and ID of each note. To end a give-up takes it
 back, which is possible until an apply has acted on it.
+
+To end a backup-done note returns the target to its recovery window alone, until
+your job reports the next backup.
 
 With --older, all older notes of the same kind end too: earlier backups, or all
 replay notes of a decommissioned backup queue manager.

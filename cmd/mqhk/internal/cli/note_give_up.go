@@ -24,8 +24,10 @@ TIME is "now", or a past time with an offset. mqhk keeps the log from the recove
 points of the last run at or before TIME, or for "now" from the present ones.
 After "now", you have no usable backup until you take a new one.
 
-A give-up never frees the log that a hold or another note keeps, or that a restart
-or a media recovery needs. It does not replace recovery_window in the policy.
+A give-up includes the last good backup ("mqhk note backup-done"), if that was
+started before TIME. It never frees the log that a hold or any other note keeps,
+or that a restart or a media recovery needs. It does not replace recovery_window
+in the policy.
 
 Until an apply has acted on it, "mqhk note list" shows the give-up, and
 "mqhk note end" takes it back. Only this host's ledger has it. If a queue manager

@@ -234,6 +234,34 @@ func writeWindows(out *cliutil.Text, targets []*fleet.Target, verbose bool) {
 	}
 }
 
+// writeLastBackups shows the age of each last good backup, and names the targets whose backups are not
+// reported. Without verbose, it leaves out those that rely on no backup.
+func writeLastBackups(out *cliutil.Text, targets []*fleet.Target, verbose bool) {
+	const maxNames = 5
+	var unreported []string
+	hasLines := false
+	for _, target := range targets {
+		switch backup := target.LastBackup; {
+		case backup == nil:
+		case backup.State != monitor.BackupNotReported:
+			out.Wrapped(continuation, target.Name+": "+backup.String())
+			hasLines = true
+		case verbose || target.Window != nil:
+			unreported = append(unreported, target.Name)
+		}
+	}
+	if len(unreported) > maxNames && !verbose {
+		unreported = []string{fmt.Sprintf("%d targets", len(unreported))}
+	}
+	if len(unreported) > 0 {
+		out.Wrapped(continuation, fmt.Sprintf("Backups are not reported for %s; see `mqhk note backup-done --help`.", humanize.List(unreported)))
+		hasLines = true
+	}
+	if hasLines {
+		out.Printf("\n")
+	}
+}
+
 func writeTasks(out *cliutil.Text, targets []*fleet.Target) {
 	var table cliutil.Table
 	table.Row("TARGET", "STATE", "TASK", "LAST SUCCESS", "LAST RUN", "MODE", "OUTCOME")
@@ -257,6 +285,7 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 		writePromises(out, status.Targets)
 	}
 	writeWindows(out, status.Targets, verbose)
+	writeLastBackups(out, status.Targets, verbose)
 	if verbose {
 		writeTasks(out, status.Targets)
 	}

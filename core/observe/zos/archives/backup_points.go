@@ -13,6 +13,7 @@ import (
 func (l *memberLog) backupHistory(g *zos.Group) recovery.BackupHistory {
 	history := recovery.BackupHistory{Now: cmp.Or(g.BackupPoints.Now, g.Observed), Longest: g.BackupPoints.Longest, IsDormant: l.isStopped()}
 	history.Promises = g.BackupPoints.Promises
+	history.LastBackup = g.BackupPoints.LastBackup
 	if l.logMap == nil {
 		return history
 	}
