@@ -59,7 +59,7 @@ func Dir(tb testing.TB, kind string) string {
 	}
 	link := func(target, name string) { must(os.Symlink(program.Require(tb, target), filepath.Join(dir, name))) }
 	if kind == BusyBox {
-		for name := range strings.FieldsSeq("cat chmod chown date dd df find gzip head id ln ls mv readlink rm sed sh sleep stat sync timeout tr wc") {
+		for name := range strings.FieldsSeq("cat chmod chown date dd df find gzip head id ln ls mv readlink rm sed sh sha256sum sleep stat sync timeout tr wc") {
 			link("busybox", name)
 		}
 		return dir
