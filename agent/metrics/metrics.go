@@ -58,7 +58,7 @@ var (
 	buildInfo    = describe("mqhk_build_info", "Always 1; the labels identify the build.", "version", "goversion")
 	collected    = describe("mqhk_last_collection_timestamp_seconds", "When the agent produced these metrics.")
 	targetCount  = describe("mqhk_targets", "Configured targets by their state.", "state")
-	recoverable  = describe("mqhk_recoverable", "Always 1; the label answer is yes, after-restore, unknown, no or not-assessed, as in mqhk status.", "target", "answer")
+	recoverable  = describe("mqhk_recoverable", "Always 1; the label answer is yes, after-restore, unverified, unknown, no or not-assessed, as in mqhk status.", "target", "answer")
 	lastBackup   = describe("mqhk_last_backup_timestamp_seconds", "When the last good backup was started, or 0 if backups are not reported with mqhk note backup-done.", "target")
 	runCount     = describe("mqhk_runs_total", "Runs of the task on one target since the agent started.", "task", "outcome")
 	lastSuccess  = describeTask("mqhk_last_success_timestamp_seconds", "When the task last succeeded, or 0 if never. In mode apply, dry runs do not count.")

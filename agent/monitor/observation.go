@@ -172,7 +172,7 @@ func objectChecks(t record.Target, coverage record.Coverage) []Check {
 			checks = append(checks, Check{Kind: checkLog})
 		}
 	}
-	if t.Totals.Segments > 0 && !t.NeedsRestore() && !t.IsBlocked() && RecoverabilityOf(t) <= RecoverableAfterRestore {
+	if t.Totals.Segments > 0 && !t.NeedsRestore() && !t.IsBlocked() && RecoverabilityOf(t) <= RecoverabilityUnverified {
 		checks = append(checks, Check{checkRestore, allObjects})
 	}
 	return checks

@@ -33,8 +33,9 @@ type PromiseState string
 // The values of PromiseState.
 const (
 	Kept          PromiseState = "kept"
-	Broken        PromiseState = "broken"   // a finding says how
-	Unproved      PromiseState = "unproved" // the evidence is missing or too old
+	Broken        PromiseState = "broken"     // a finding says how
+	Unproved      PromiseState = "unproved"   // the evidence is missing or too old
+	Unverified    PromiseState = "unverified" // mqhk has no means to get all the evidence, which is no alarm
 	NotApplicable PromiseState = "not-applicable"
 )
 
@@ -43,7 +44,7 @@ type Verdict struct {
 	Promise    finding.Promise `json:"name"`
 	State      PromiseState    `json:"state"`
 	Observed   time.Time       `json:"observed,omitzero"`    // time of the evidence
-	Reason     string          `json:"reason,omitempty"`     // why it is unproved
+	Reason     string          `json:"reason,omitempty"`     // why it is unproved or unverified
 	Limitation string          `json:"limitation,omitempty"` // what State does not cover
 }
 
@@ -97,9 +98,10 @@ type TaskEvidence struct {
 	// HasOtherRuns is set if the task has no run, but its plugin has run under another name, as after a policy is renamed.
 	HasOtherRuns bool
 
-	Recoverability Recoverability
-	Stores         []record.Store // on which the result depends
-	ReportedWindow *Window        // by that run; nil if it had none
+	Recoverability Recoverability    // see [CheckedRecoverability]
+	SkippedChecks  []finding.Finding // see [SkippedChecks]
+	Stores         []record.Store    // on which the result depends
+	ReportedWindow *Window           // by that run; nil if it had none
 	// KeptSince is the time after which backups keep their log, despite any give-up and the later applies of other tasks.
 	KeptSince time.Time
 	// UnsavedSince is set if the run found changes that the task is expected to back up, but
@@ -182,6 +184,8 @@ func Assess(e Evidence, known []finding.Finding) Assessment {
 			gaps[promise.name] = p
 		case verdict.State == Unproved:
 			verdict.Reason = "see the findings"
+		case verdict.State == Unverified:
+			verdict.Reason = e.whyUnverified()
 		}
 		if promise.name == finding.PromiseBackedUp && e.Backup.Started.IsZero() && e.keepsLogForBackups() {
 			verdict.Limitation = "for structures and configuration only; data or page set backups are not reported"

@@ -3,6 +3,7 @@ package monitor
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -18,12 +19,13 @@ const (
 	NotAssessed Recoverability = iota // no task checks recovery
 	Recoverable
 	RecoverableAfterRestore
-	RecoverabilityUnknown
+	RecoverabilityUnverified // nothing is known to be broken, but mqhk has no means to check everything
+	RecoverabilityUnknown    // a check has failed
 	NotRecoverable
 )
 
 func (r Recoverability) String() string {
-	return [...]string{"not-assessed", "yes", "after-restore", "unknown", "no"}[r]
+	return [...]string{"not-assessed", "yes", "after-restore", "unverified", "unknown", "no"}[r]
 }
 
 // MarshalText implements encoding.TextMarshaler.
@@ -58,7 +60,8 @@ func ScenarioRecoverability(s record.Scenario) Recoverability {
 // report on recovery, and findings are what these tasks and the watch have found.
 //
 // The result is "no" exactly while a finding says that a recovery would fail. So "no" always comes
-// with a critical finding, and lasts as long as that finding, even if later runs fail.
+// with a critical finding, and lasts as long as that finding, even if later runs fail. It is
+// "unverified" if all checks that are possible have passed, and a finding names one that is not.
 func decideRecoverability(answers []Recoverability, findings []finding.Finding) Recoverability {
 	worst := NotAssessed
 	for _, answer := range answers {
@@ -73,6 +76,8 @@ func decideRecoverability(answers []Recoverability, findings []finding.Finding) 
 		return RecoverabilityUnknown
 	case worst == RecoverableAfterRestore && slices.ContainsFunc(findings, IsStoreFailure):
 		return RecoverabilityUnknown
+	case slices.ContainsFunc(findings, finding.Finding.LeavesRecoveryUnverified):
+		worst = max(worst, RecoverabilityUnverified)
 	}
 	return min(worst, RecoverabilityUnknown)
 }
@@ -88,6 +93,21 @@ func RecoverabilityOf(tasks ...record.Target) Recoverability {
 		}
 	}
 	return decideRecoverability(answers, findings)
+}
+
+// SkippedChecks returns the findings that name what a task had no means to check about recovery.
+func SkippedChecks(t record.Target) []finding.Finding {
+	if !t.ReportsOnRecovery() {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(t.Findings), func(f finding.Finding) bool { return !f.LeavesRecoveryUnverified() })
+}
+
+// CheckedRecoverability returns a task's answer as far as it could check. Together with the result
+// of [SkippedChecks], it is the task's [TaskEvidence].
+func CheckedRecoverability(t record.Target) Recoverability {
+	t.Findings = slices.DeleteFunc(slices.Clone(t.Findings), finding.Finding.LeavesRecoveryUnverified)
+	return RecoverabilityOf(t)
 }
 
 // WithoutOutages returns a task's result as it counts until the next run. It leaves out the findings
@@ -111,7 +131,26 @@ func (e Evidence) Recoverability() Recoverability {
 	if e.Configured && e.Watch.Standby { // the host of the active instance answers
 		answers = nil
 	}
-	return decideRecoverability(answers, e.RecoveryFindings)
+	return decideRecoverability(answers, slices.Concat(e.RecoveryFindings, e.skippedChecks()))
+}
+
+func (e Evidence) skippedChecks() []finding.Finding {
+	var findings []finding.Finding
+	for _, t := range e.Tasks {
+		findings = append(findings, t.SkippedChecks...)
+	}
+	return findings
+}
+
+// whyUnverified returns the distinct reasons that the tasks have given.
+func (e Evidence) whyUnverified() string {
+	var reasons []string
+	for _, f := range e.skippedChecks() {
+		if reason := f.Text(e.Watch.Target); !slices.Contains(reasons, reason) {
+			reasons = append(reasons, reason)
+		}
+	}
+	return strings.Join(reasons, "; ")
 }
 
 // promiseState returns the state of the promise "recoverable".
@@ -119,6 +158,8 @@ func (r Recoverability) promiseState() PromiseState {
 	switch r {
 	case NotAssessed:
 		return NotApplicable
+	case RecoverabilityUnverified:
+		return Unverified
 	case RecoverabilityUnknown:
 		return Unproved
 	case NotRecoverable:
@@ -153,6 +194,8 @@ func declaredRecoverability(plan record.Target) Recoverability {
 		switch answer {
 		case sdk.Recoverable:
 			worst = max(worst, Recoverable)
+		case sdk.RecoverabilityUnverified:
+			worst = max(worst, RecoverabilityUnverified)
 		case sdk.NotRecoverable:
 			worst = max(worst, NotRecoverable)
 		default:

@@ -22,6 +22,8 @@ type Window struct {
 	Circular    bool      `json:"circular,omitempty"` // the log is circular, so the window does not apply
 	// Break is set if it is why no earlier backup is usable.
 	Break recovery.BreakCause `json:"break,omitempty"`
+	// Unverified is set if UsableSince is absent only because mqhk has no means to check all the log.
+	Unverified bool `json:"unverified,omitempty"`
 	// Promise is set if the policies now state a shorter window, but this one still binds.
 	Promise *record.Promise `json:"promise,omitempty"`
 	// LastBackup is the start of the last good backup, if that is older than any window. Seconds is then its age.
@@ -41,8 +43,8 @@ func circularWindow(length time.Duration) *Window {
 	return &Window{Seconds: int64(length.Seconds()), Reason: "the log is circular", Circular: true}
 }
 
-// IsInDoubt reports whether the window applies to the log, but has no date.
-func (w Window) IsInDoubt() bool { return w.UsableSince.IsZero() && !w.Circular }
+// IsInDoubt reports whether the window applies to the log, but has no date because something is wrong.
+func (w Window) IsInDoubt() bool { return w.UsableSince.IsZero() && !w.Circular && !w.Unverified }
 
 // UnconfirmedWindow returns a window without a date.
 func UnconfirmedWindow(length time.Duration, reason string) *Window {
@@ -68,6 +70,9 @@ func TaskWindow(plan record.Target) *Window {
 		w.UsableSince = since
 		w.Break = recorded.Break
 		w.HoldsFrom, _ = time.Parse(time.RFC3339, recorded.HoldsFrom) // absent if it already holds
+	case plan.HasNoLog() && len(SkippedChecks(plan)) > 0:
+		w.Reason = "the connection does not show the log"
+		w.Unverified = true
 	}
 	w = w.confirmedBy(plan.Findings)
 	w.Promise = recorded.Promise
@@ -94,12 +99,18 @@ func (w *Window) confirmedBy(findings []finding.Finding) *Window {
 	doubt := slices.IndexFunc(findings, func(f finding.Finding) bool {
 		return f.MayPreventRecovery() && !f.PreventsRecovery()
 	})
+	isUnverified := doubt < 0
+	if isUnverified {
+		doubt = slices.IndexFunc(findings, finding.Finding.LeavesRecoveryUnverified)
+	}
 	if doubt < 0 || w.UsableSince.IsZero() {
 		return w
 	}
 	// An operator who must choose a backup during an outage still needs the date.
-	return UnconfirmedWindow(w.Length(), fmt.Sprintf("see the finding %s; no log is known to be missing for backups started after %s",
+	unconfirmed := UnconfirmedWindow(w.Length(), fmt.Sprintf("see the finding %s; no log is known to be missing for backups started after %s",
 		findings[doubt].Code, formatMinute(w.UsableSince)))
+	unconfirmed.Unverified = isUnverified
+	return unconfirmed
 }
 
 // Length returns Seconds as a duration.
@@ -200,7 +211,9 @@ func (e Evidence) windowOf(t TaskEvidence, storeFailures []finding.Finding) *Win
 	case reported == nil:
 		return UnconfirmedWindow(t.Window, "no run has checked it yet")
 	case reported.UsableSince.IsZero():
-		return UnconfirmedWindow(t.Window, reported.Reason)
+		w := UnconfirmedWindow(t.Window, reported.Reason)
+		w.Unverified = reported.Unverified && e.Recoverability() == RecoverabilityUnverified
+		return w
 	case t.Recoverability != NotRecoverable && slices.ContainsFunc(later, isLostLog):
 		return UnconfirmedWindow(t.Window, "another run or a verification has found a problem with the log")
 	}

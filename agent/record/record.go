@@ -384,7 +384,7 @@ type Object struct {
 	Verdict    string            `json:"verdict"`    // defined by the plugin
 	Reason     string            `json:"reason"`     // why the object has this verdict
 
-	Recoverable sdk.Recoverability `json:"recoverable,omitempty"` // yes, no or unknown, if the recovery of the target depends on the object
+	Recoverable sdk.Recoverability `json:"recoverable,omitempty"` // yes, no, unknown or unverified, if the recovery of the target depends on the object
 }
 
 // Action is one step of a plan.

@@ -312,11 +312,13 @@ func (o overview) keyFigures() []keyFigure {
 // countRecoverable returns a figure such as "5 of 6", and a note about the targets to which the
 // question does not apply. A target whose tasks were all skipped counts as not recoverable.
 func (o overview) countRecoverable() (figure, note string) {
-	var recoverable, circular, notAssessed int
+	var recoverable, unverified, circular, notAssessed int
 	for _, t := range o.targets {
 		switch {
 		case t.recoverable == monitor.Recoverable, t.recoverable == monitor.RecoverableAfterRestore:
 			recoverable++
+		case t.recoverable == monitor.RecoverabilityUnverified:
+			unverified++
 		case t.recoverable != monitor.NotAssessed, len(t.plans) == 0:
 		case slices.ContainsFunc(t.plans, record.Target.IsCircular):
 			circular++
@@ -329,6 +331,9 @@ func (o overview) countRecoverable() (figure, note string) {
 	}
 	if notAssessed > 0 {
 		note = joinTexts(", ", note, humanize.Comma(notAssessed)+" not assessed")
+	}
+	if unverified > 0 {
+		note = joinTexts(", ", note, humanize.Comma(unverified)+" unverified")
 	}
 	counted := len(o.targets) - circular - notAssessed
 	if counted == 0 {

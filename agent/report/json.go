@@ -20,7 +20,7 @@ type JSONReport struct {
 type JSONTarget struct {
 	record.Target
 	Health      monitor.Health `json:"health"`      // according to this task; a target has the worst state of its tasks
-	Recoverable string         `json:"recoverable"` // according to this task: no, unknown, after-restore, yes or not-assessed; a target has the first of these that a task has
+	Recoverable string         `json:"recoverable"` // according to this task: no, unknown, unverified, after-restore, yes or not-assessed; a target has the first of these that a task has
 }
 
 // encodeJSON encodes a record as indented JSON, without HTML escaping.

@@ -310,11 +310,12 @@ func countChanges(plan record.Target, isDryRun bool) changes {
 
 func recoverabilityCell(r monitor.Recoverability) cell {
 	return [...]cell{
-		monitor.NotAssessed:             plain("-"),
-		monitor.Recoverable:             styled(toneGood, "yes"),
-		monitor.RecoverableAfterRestore: styled(toneWarning, "after restore"),
-		monitor.RecoverabilityUnknown:   styled(toneWarning, "unknown"),
-		monitor.NotRecoverable:          styled(toneError, "NO"),
+		monitor.NotAssessed:              plain("-"),
+		monitor.Recoverable:              styled(toneGood, "yes"),
+		monitor.RecoverableAfterRestore:  styled(toneWarning, "after restore"),
+		monitor.RecoverabilityUnverified: plain("unverified"),
+		monitor.RecoverabilityUnknown:    styled(toneWarning, "unknown"),
+		monitor.NotRecoverable:           styled(toneError, "NO"),
 	}[r]
 }
 

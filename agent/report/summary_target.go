@@ -143,7 +143,7 @@ func objectSummary(objects []record.Object) table {
 	}
 	for _, alike := range repeat.Group(objects, func(o record.Object) [3]string { return [3]string{o.Kind, o.Verdict, o.Reason} }) {
 		first := alike[0]
-		if first.Kind == sdk.ObjectRecovery && first.Verdict == string(sdk.Recoverable) {
+		if first.Kind == sdk.ObjectRecovery && (first.Verdict == string(sdk.Recoverable) || first.Verdict == string(sdk.RecoverabilityUnverified)) {
 			continue // the table of targets already says so
 		}
 		var names []string

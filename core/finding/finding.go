@@ -117,6 +117,10 @@ const RecoveryWindow = "recovery window"
 // LastBackup is the object of a [BackupLate] finding about the last good backup that a site has reported.
 const LastBackup = "last good backup"
 
+// Recovery is the object of a [CheckSkipped] finding that mqhk has no means to look at something
+// that a recovery needs.
+const Recovery = "recovery"
+
 // DiskSpace is the object of an [ImagesNotRecorded] finding that the images lack room, or would free none.
 const DiskSpace = "disk space"
 

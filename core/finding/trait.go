@@ -107,6 +107,12 @@ func (f Finding) MayPreventRecovery() bool {
 	return f.Severity == Critical && f.Code.Has(MayPreventRecovery)
 }
 
+// LeavesRecoveryUnverified reports whether f says that the connection or the site keeps mqhk from
+// looking at something that a recovery needs. No check has failed, so that is no alarm.
+func (f Finding) LeavesRecoveryUnverified() bool {
+	return f.Code == CheckSkipped && f.Object == Recovery
+}
+
 // IsRoutine reports whether a short report of several targets leaves f out. A finding with a remedy
 // of its own is not routine, because that remedy may ask for an action.
 func (f Finding) IsRoutine() bool {

@@ -7,7 +7,6 @@ import (
 	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -46,8 +45,11 @@ func (pl *planner) recoveryFindings(s zos.Structure) []finding.Finding {
 		found = append(found, pl.newFinding(finding.NeverBackedUp, s.Name, "it is recoverable but was never backed up"))
 	case r.answer == no:
 		found = append(found, pl.newFinding(finding.RecoverWouldFail, s.Name, "%s", reasons))
-	case r.answer == unknown && !r.isExplained && (pl.group.CanQuery(mq.Job) || s.IsInBackup() && !s.Backup.Taken()): // otherwise finding.CheckSkipped says why
+	case r.answer == unknown && !r.isExplained:
 		found = append(found, pl.newFinding(finding.RecoverabilityUnknown, s.Name, "%s", reasons))
+	}
+	for _, log := range r.assumedLogs {
+		found = append(found, log.UncheckableFinding().For(pl.group.Name))
 	}
 	return found
 }

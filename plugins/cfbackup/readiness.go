@@ -13,16 +13,17 @@ import (
 	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 )
 
-// answer is a three-valued result. The minimum of several answers is their logical AND.
+// answer is the result of a check. The minimum of several answers is their logical AND.
 type answer uint8
 
 const (
-	no answer = iota
-	unknown
+	no         answer = iota
+	unknown           // a check has failed
+	unverified        // the connection or the site allows no check
 	yes
 )
 
-func (a answer) String() string { return [...]string{"no", "unknown", "yes"}[a] }
+func (a answer) String() string { return [...]string{"no", "unknown", "unverified", "yes"}[a] }
 
 // answerOf returns whether a log range in the given state is readable.
 func answerOf(state logmap.State) answer {
@@ -43,6 +44,8 @@ type readiness struct {
 	// isExplained is set if the warning about an unrecognised reply says that the answer is unknown.
 	isExplained bool
 
+	assumedLogs []*logmap.Map // of the members whose uncatalogued archive logs it reads
+
 	logBytes zos.Number              // amount of log that the recovery reads
 	archives map[string][]bsds.Entry // the archive logs that it reads because the active logs no longer have them, by member
 }
@@ -58,6 +61,14 @@ func (r *readiness) add(a answer, format string, args ...any) {
 		at = 0
 	}
 	r.reasons = slices.Insert(r.reasons, at, fmt.Sprintf(format, args...))
+}
+
+// checkAssumed records if a range of a member's log is only in archive logs that mqhk cannot look for.
+func (r *readiness) checkAssumed(log *logmap.Map, a logmap.Availability) {
+	if a.State == logmap.Readable && a.IsAssumed && !slices.Contains(r.assumedLogs, log) {
+		r.assumedLogs = append(r.assumedLogs, log)
+		r.add(unverified, "it needs archive logs of %s that were written with CATALOG(NO)", log.Member.Name)
+	}
 }
 
 // checkReadiness checks everything that RECOVER CFSTRUCT needs, for each structure.
@@ -193,6 +204,10 @@ func (pl *planner) checkLogs(r *readiness, s zos.Structure) {
 		r.add(unknown, unrecognisedReason)
 		return
 	}
+	if !pl.group.CanQuery(mq.Job) {
+		r.add(unverified, "the logs cannot be checked without z/OSMF")
+		return
+	}
 	imageLog := pl.logs.Members[b.QueueManager]
 	if imageLog == nil {
 		r.add(unknown, "the BSDS of %s, which took the backup, was not read", b.QueueManager)
@@ -200,6 +215,7 @@ func (pl *planner) checkLogs(r *readiness, s zos.Structure) {
 	}
 	image := imageLog.CheckRange(b.Start, b.End)
 	r.add(answerOf(image.State), "the backup (%s to %s of %s): %s", b.Start, b.End, b.QueueManager, image.Reason)
+	r.checkAssumed(imageLog, image)
 	start, ok := pl.logs.RecoveryStart(&s)
 	if !ok {
 		r.add(unknown, "the BSDS of %s has no LRSN for %s, where the backup starts", b.QueueManager, b.Start)
@@ -226,6 +242,7 @@ func (pl *planner) checkLogs(r *readiness, s zos.Structure) {
 			state = unknown
 		}
 		r.add(state, "the log of %s: %s", name, needed.Reason)
+		r.checkAssumed(log, needed)
 		r.archives[name] = slices.DeleteFunc(needed.Archives, func(e bsds.Entry) bool { return log.IsInActiveLogs(&e.Log) })
 		from, to := needed.Range.From, needed.Range.To
 		if latest := log.Member.Log.Latest; to.Before(latest) {

@@ -146,7 +146,7 @@ func TestReadiness(t *testing.T) {
 				logs := g.Members[2].BSDS.Archive[c]
 				logs[len(logs)-5].Catalogued = bsds.No
 			}
-		}, yes, ""},
+		}, unverified, "CATALOG(NO)"},
 		"a log is missing on a member that is not listed in LOGS": {func(g *zos.Group, s *zos.Structure) {
 			s.Backup.Logs = []string{"QMBK"}
 			uncatalogue(&g.Members[0], 4)

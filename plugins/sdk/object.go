@@ -22,7 +22,10 @@ type Recoverability string
 const (
 	Recoverable           Recoverability = "yes"
 	NotRecoverable        Recoverability = "no"
-	RecoverabilityUnknown Recoverability = "unknown"
+	RecoverabilityUnknown Recoverability = "unknown" // a check has failed
+	// RecoverabilityUnverified means that the connection or the site does not let the plugin look. It
+	// is no alarm. Give the reason in a finding.CheckSkipped about finding.Recovery.
+	RecoverabilityUnverified Recoverability = "unverified"
 )
 
 // The host gives these kinds of object a meaning, whichever plugin reports them.
@@ -32,7 +35,7 @@ const (
 	// ObjectDataSet is the shared message data set that the member Owner has for the structure Name.
 	ObjectDataSet = "data-set"
 	// ObjectRecovery sums up the other objects. Its verdict is a [Recoverability], and a short
-	// report omits it if that is yes.
+	// report omits it if that is yes or unverified.
 	ObjectRecovery = "recovery"
 	// ObjectProbe is the probe ID of FDC records. Reports and the dashboard have a table of probes.
 	ObjectProbe = "probe"

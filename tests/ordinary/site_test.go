@@ -48,6 +48,8 @@ type site struct {
 	obstacles []string
 	// minorObstacles prevent only a part of the work, or none yet. A warning may name them.
 	minorObstacles []string
+	// hasUncataloguedTapes is set if mqhk cannot look for any copy of the archive logs.
+	hasUncataloguedTapes bool
 
 	fault string       // what is wrong; empty for a healthy site
 	alarm finding.Code // the warning or critical finding that the fault must cause
@@ -131,7 +133,8 @@ func checkHealthy(t *testing.T, s site) {
 			t.Errorf("false alarm: %s %s: %s", f.Severity, f.Code, f.Message)
 		}
 	}
-	if p.recoverability > monitor.Recoverable {
+	isUnverified := p.recoverability == monitor.RecoverabilityUnverified && s.hasUncataloguedTapes
+	if p.recoverability > monitor.Recoverable && !isUnverified {
 		t.Errorf("recoverable: %s", p.recoverability)
 	}
 	for _, setting := range s.obstacles {

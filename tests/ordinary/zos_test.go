@@ -44,6 +44,8 @@ func (g *zosGroup) site() site {
 		transcript:  g.transcript(),
 		tasks:       fmt.Sprintf(task, generations),
 		optional:    slices.Concat(g.deletable(zosOptional, 0), g.deletable(zosOptional, 1)),
+
+		hasUncataloguedTapes: !g.archiving.catalog && g.archiving.units[0] == "TAPE",
 	}
 }
 

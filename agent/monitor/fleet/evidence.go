@@ -2,6 +2,7 @@ package fleet
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
@@ -176,6 +177,7 @@ func (runs *taskRuns) evidence(task expectedTask, e monitor.Evidence, newest *Ru
 	t.Standby = runs.last.standby
 	t.Circular = runs.last.circular
 	t.Recoverability = runs.last.recoverable
+	t.SkippedChecks = runs.last.skippedChecks
 	t.Stores = runs.last.stores
 	t.ReportedWindow = runs.last.window
 	if w := t.ReportedWindow; w.IsPromisedAt(e.Now) {
@@ -231,7 +233,8 @@ func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
 	}
 	// The other task may not have checked the log of the window. Its doubts and losses count through
 	// its findings, and so only if they do not come from its own settings.
-	if t.Window > 0 || seen > monitor.RecoverableAfterRestore {
+	if t.Window > 0 || seen > monitor.RecoverabilityUnverified {
+		t.SkippedChecks = slices.Concat(t.SkippedChecks, newer.skippedChecks)
 		if seen == monitor.RecoverableAfterRestore {
 			t.Recoverability = max(t.Recoverability, seen)
 		}
@@ -242,6 +245,7 @@ func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
 	t.Standby = newer.standby
 	t.Circular = newer.circular
 	t.Recoverability = seen
+	t.SkippedChecks = newer.skippedChecks
 	if len(newer.stores) > 0 {
 		t.Stores = newer.stores
 	}

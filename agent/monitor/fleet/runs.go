@@ -61,6 +61,7 @@ type Run struct {
 	unsaved         bool // it planned to save a document, but did not
 	needsRestore    bool
 	recoverable     monitor.Recoverability
+	skippedChecks   []finding.Finding
 	stores          []record.Store
 }
 
@@ -108,7 +109,8 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.needsRestore = t.NeedsRestore()
 	r.hasLog = t.Strategy != "" && !t.HasNoLog()
 	lasting := monitor.WithoutOutages(t)
-	r.recoverable = monitor.RecoverabilityOf(lasting)
+	r.recoverable = monitor.CheckedRecoverability(lasting)
+	r.skippedChecks = monitor.SkippedChecks(t)
 	r.window = monitor.TaskWindow(lasting)
 	r.keptSince = keptByRun(t, r.evidenceAt)
 	r.observation = monitor.TaskObservation(rec, t)

@@ -94,6 +94,8 @@ func (t *Target) BackupsText() string {
 		return "-"
 	case t.Window == nil:
 		return "no window"
+	case t.Window.Unverified:
+		return "unverified"
 	case t.Window.IsInDoubt():
 		return "unknown"
 	}

@@ -67,10 +67,10 @@ func (r *logReader) readRecoveryMessages() []observe.RecoveryMessage {
 	return messages
 }
 
-// reportErrorLogNotRead raises no alarm, because a healthy site may have a larger ErrorLogSize than mqhk reads.
+// reportErrorLogNotRead raises no alarm, because a healthy site may keep mqhk from reading the file.
 func (r *logReader) reportErrorLogNotRead(name string, err error) {
-	f := finding.New(finding.NotChecked, "not checked: whether a recovery has failed (%v)", err).About(name)
-	r.Report(f.WithSeverity(finding.Info).WithRemedy("Let mqhk read the file, and set ErrorLogSize in qm.ini to at most 60 MB."))
+	f := finding.New(finding.CheckSkipped, "mqhk cannot see whether a recovery has failed (%v)", err).About(finding.Recovery)
+	r.Report(f.WithRemedy("Let mqhk read %s.", name))
 }
 
 // parseRecoveryMessages also returns the time of the file's first record, or zero if it has none.

@@ -223,7 +223,7 @@ func (r *reader) query(language mq.Language, queueManager, text string) ([]byte,
 		r.group.Unsupported = append(r.group.Unsupported, language)
 		f := finding.New(finding.CheckSkipped, "%s", skippedChecks[noResponse.Needs])
 		if noResponse.Needs == mq.NeedsZOSMF {
-			f = f.WithRemedy(`To let mqhk read the BSDS, the catalog and console messages, add connection "zosmf" beside "mqweb".`)
+			f = f.About(finding.Recovery).WithRemedy(`To let mqhk read the BSDS, the catalog and console messages, add connection "zosmf" beside "mqweb".`)
 		}
 		r.report(f)
 	}

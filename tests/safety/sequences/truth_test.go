@@ -352,7 +352,7 @@ func (s *truthSite) ask(flags ...string) answer {
 	var status struct{ Targets []answer }
 	s.decode(s.mqhk(local, "status", "--format", "json"), &status)
 	a := status.Targets[slices.IndexFunc(status.Targets, func(a answer) bool { return a.Name == s.label })]
-	column := regexp.MustCompile(`(?m)^` + s.label + ` .*  (yes|after restore|unknown|NO)\b`).FindStringSubmatch(report.stdout)
+	column := regexp.MustCompile(`(?m)^` + s.label + ` .*  (yes|after restore|unverified|unknown|NO)\b`).FindStringSubmatch(report.stdout)
 	if column == nil {
 		s.fail("the report has no column RECOVERABLE:\n%s%s", report.stdout, report.stderr)
 	}
@@ -382,7 +382,7 @@ func (s *truthSite) ask(flags ...string) answer {
 	return a
 }
 
-var promiseOf = map[string]string{"yes": "kept", "after-restore": "kept", "no": "broken", "unknown": "unproved"}
+var promiseOf = map[string]string{"yes": "kept", "after-restore": "kept", "no": "broken", "unverified": "unverified", "unknown": "unproved"}
 
 // compare makes a run, and compares its answer with real recoveries.
 func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {

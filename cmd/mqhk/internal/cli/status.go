@@ -191,6 +191,8 @@ func recoverabilityStatus(r monitor.Recoverability) cliutil.Status {
 		return cliutil.Good("yes")
 	case monitor.RecoverableAfterRestore:
 		return cliutil.Good("after restore")
+	case monitor.RecoverabilityUnverified:
+		return cliutil.Neutral("unverified")
 	case monitor.NotRecoverable:
 		return cliutil.Bad("NO")
 	case monitor.NotAssessed:

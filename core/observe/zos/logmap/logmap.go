@@ -23,6 +23,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
 	"github.com/mqhk/mqhk/core/format/idcams"
 	"github.com/mqhk/mqhk/core/observe/zos"
@@ -49,6 +50,8 @@ type Map struct {
 	missing    map[string]bool // names that the catalog reported as not found
 	readable   *bsds.Report    // the BSDS with only the data sets known to be readable; built on first use
 	notMissing *bsds.Report    // the BSDS without the data sets known to be missing; built on first use
+
+	verified *bsds.Report // like readable, but without the data sets that are only assumed to exist
 
 	fromLRSN map[bsds.LRSN]Availability // the backups of most structures start in the same data set
 }
@@ -111,6 +114,15 @@ func (m *Map) ArchiveLogState(log *bsds.Log) State {
 // An archive log on disk is catalogued even then (CSQJ072E).
 func (m *Map) IsUncheckable(log *bsds.Log) bool {
 	return log.Catalogued == bsds.No && !m.diskUnits[log.Unit] && m.Entry(log.DataSet) == nil
+}
+
+// UncheckableFinding says that a recovery depends on archive logs of the member for which
+// [Map.IsUncheckable] is true. The text is the same for every task, so that a report shows it once.
+func (m *Map) UncheckableFinding() finding.Finding {
+	f := finding.New(finding.CheckSkipped, "%s: archive logs that were written with CATALOG(NO) count as readable, "+
+		"because the BSDS lists their volumes; mqhk cannot see whether they still exist", m.Member.Name)
+	return f.About(finding.Recovery).
+		WithRemedy("Check that your tape management system keeps them for ARCRETN days, or catalog new ones: SET ARCHIVE CATALOG(YES).")
 }
 
 // IsInActiveLogs reports whether readable active logs still hold all of an archive log.
@@ -179,6 +191,8 @@ type Availability struct {
 	bsds.Coverage
 	State  State
 	Reason string // empty if State is Readable
+	// IsAssumed is set if the range is Readable only with archive logs that mqhk cannot look for; see [Map.IsUncheckable].
+	IsAssumed bool
 }
 
 func unavailable(state State, format string, args ...any) Availability {
@@ -240,6 +254,7 @@ func (m *Map) checkCoverage(from, to bsds.RBA) Availability {
 	if m.readable == nil {
 		m.readable = m.Filter(func(state State, _ *bsds.Log) bool { return state == Readable })
 		m.notMissing = m.Filter(func(state State, _ *bsds.Log) bool { return state != Missing })
+		m.verified = m.Filter(func(state State, log *bsds.Log) bool { return state == Readable && !m.IsUncheckable(log) })
 	}
 	// The range is Missing if it has a gap even when the data sets in an unknown state are
 	// counted as readable. It is Unknown if it has a gap only without them.
@@ -250,7 +265,8 @@ func (m *Map) checkCoverage(from, to bsds.RBA) Availability {
 	if rest, _ := m.readable.Cover(from, to); len(rest.Gaps) > 0 {
 		return Availability{Coverage: cover, State: Unknown, Reason: fmt.Sprintf("the catalog does not show whether %s can be read", m.dataSetsAt(rest.Gaps[0].From))}
 	}
-	return Availability{Coverage: cover, State: Readable}
+	rest, _ := m.verified.Cover(from, to)
+	return Availability{Coverage: cover, State: Readable, IsAssumed: len(rest.Gaps) > 0}
 }
 
 // dataSetsAt lists the data sets that contain an RBA.

@@ -17,12 +17,11 @@ func (p *planner) catalogFindings(log *archives.Log, needs needs, estimate bsdsL
 
 	isUnchecked := func(d archives.DataSet) bool {
 		_, isReliedOn := needs.longestFor(d.Log)
-		return (d.Needed || isReliedOn && d.Copy > 0) && log.Map.IsUncheckable(d.Log)
+		hasCheckedCopy := d.OtherCopy >= 0 && !log.Map.IsUncheckable(log.DataSets[d.OtherCopy].Log)
+		return (d.Needed || isReliedOn && d.Copy > 0) && log.Map.IsUncheckable(d.Log) && !hasCheckedCopy
 	}
 	if slices.ContainsFunc(log.DataSets, isUnchecked) {
-		found = append(found, p.newFinding(finding.CheckSkipped, "%s: archive logs that were written with CATALOG(NO) count as readable, "+
-			"because the BSDS lists their volumes; mqhk cannot see whether they still exist", log.Member).
-			About(log.Member).WithRemedy("Check that your tape management system keeps them for ARCRETN days, or catalog new ones: SET ARCHIVE CATALOG(YES)."))
+		found = append(found, p.aboutGroup(log.Map.UncheckableFinding()))
 	}
 	return found
 }

@@ -7,8 +7,10 @@ import (
 
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/bsds"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe/zos"
 	"github.com/mqhk/mqhk/core/observe/zos/archives"
+	"github.com/mqhk/mqhk/core/observe/zos/logmap"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -37,6 +39,9 @@ func backupRules(request sdk.Request) archives.Rules {
 // buildPlan computes the plan from the observed data, without further queries.
 func buildPlan(group *zos.Group, facts archives.Facts, request sdk.Request) sdk.Plan {
 	p := newPlanner(group, facts, request)
+	if !group.CanQuery(mq.Job) {
+		return p.planWithoutBSDS()
+	}
 	p.collectFindings()
 	p.decide()
 	return sdk.Plan{
@@ -46,6 +51,24 @@ func buildPlan(group *zos.Group, facts archives.Facts, request sdk.Request) sdk.
 		Findings: slices.Concat(p.findings, p.keptFindings(), p.unlistedFindings(), p.notRemovedFindings()),
 		Charts:   p.charts(),
 	}
+}
+
+// planWithoutBSDS is the plan for a target without z/OSMF. Only the BSDS lists the archive logs, so
+// there are none to decide on. That is an alarm only if the site relies on the task to remove them.
+func (p *planner) planWithoutBSDS() sdk.Plan {
+	findings := slices.Concat(logmap.BlockingFindings(p.group), p.group.Findings, p.group.Failures())
+	for i := range p.facts.Logs {
+		findings = append(findings, p.offloadFindings(&p.facts.Logs[i])...)
+	}
+	if verb, isAllowed := p.permission(); isAllowed {
+		f := p.newFinding(finding.DeletionSkipped, "the task can never %s an archive log, because that needs z/OSMF", verb)
+		findings = append(findings, f.WithSeverity(finding.Warning).WithRemedy(`Add connection "zosmf" beside "mqweb"; see docs/platforms/mqweb.md.`))
+	}
+	answer := sdk.Object{
+		Kind: sdk.ObjectRecovery, Name: p.group.Name, Recoverable: sdk.RecoverabilityUnverified,
+		Verdict: string(sdk.RecoverabilityUnverified), Reason: "the archive logs cannot be listed without z/OSMF",
+	}
+	return sdk.Plan{Objects: []sdk.Object{answer}, Findings: findings}
 }
 
 // planner holds the observed group and the decisions made for one plan. Each member has
@@ -121,7 +144,10 @@ func (p *planner) unitOfWorkFindings(member string) []finding.Finding {
 }
 
 func (p *planner) newFinding(code finding.Code, format string, args ...any) finding.Finding {
-	f := finding.New(code, format, args...)
+	return p.aboutGroup(finding.New(code, format, args...))
+}
+
+func (p *planner) aboutGroup(f finding.Finding) finding.Finding {
 	f.Message = f.Text(p.group.Name) // it may begin with a member, and a stand-alone one has the target's name
 	return f.For(p.group.Name)
 }
