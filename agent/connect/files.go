@@ -18,7 +18,8 @@ import (
 // FileSystem accesses the files of a [Host]. docs/reference/transcript.md specifies the format of
 // the responses.
 type FileSystem interface {
-	// ReadFile returns the content of a regular file of at most [MaxOutput] bytes.
+	// ReadFile returns the content of a regular file of at most [MaxOutput] bytes. Of a larger
+	// error log, it returns [mq.OmittedLabel] and about the last [ErrorLogEnd] bytes.
 	// Plugins may read files by name, so it follows a symbolic link only to a file whose
 	// name begins with that of the link, such as qm.ini.new.
 	ReadFile(ctx context.Context, path string) ([]byte, error)

@@ -17,6 +17,9 @@ import (
 const (
 	// MaxOutput limits any output of a program, HTTP response or file that is read, in bytes.
 	MaxOutput = 64 << 20
+	// ErrorLogEnd is how much is read of an error log that is larger than MaxOutput. It is the default
+	// of ErrorLogSize, and leaves room in the [Budget] for the other responses of the target.
+	ErrorLogEnd = 32 << 20
 	// MaxStderr is the number of bytes of standard error that are kept. rcdmqimg writes a line
 	// for each object, and an error may be the last.
 	MaxStderr = 1 << 20

@@ -16,7 +16,8 @@ import (
 // RecordKnownSegments stores what an inventory of a target has learned; see
 // [recovery.Inventory.KnownToRecord]. It writes nothing if that is what the ledger already has.
 func (l *Ledger) RecordKnownSegments(ctx context.Context, target string, inv recovery.Inventory) error {
-	if len(inv.Segments) == 0 || inv.Observed.IsZero() { // the log was not read
+	isLogRead := len(inv.Segments) > 0 || finding.Has(inv.Findings, finding.CircularLog)
+	if !isLogRead || inv.Observed.IsZero() {
 		return nil
 	}
 	stored, err := l.knownSegments(ctx, target)

@@ -47,6 +47,12 @@ const (
 	MessageKind         = "message"           // Lineage is the message's ID, its time, the last entry and the object, with commas
 )
 
+// The kinds of [Observation] for a [recovery.KnownSegment] that is another file.
+const (
+	fileKind     = "file"
+	fileLostKind = "file_lost"
+)
+
 // FromKnownSegment returns the row of a known segment.
 func FromKnownSegment(k recovery.KnownSegment) Observation {
 	o := Observation{At: k.At, Kind: HeldKind, Library: k.Library, Segment: k.Segment, Position: k.Position, Lineage: k.HoldID}
@@ -55,6 +61,12 @@ func FromKnownSegment(k recovery.KnownSegment) Observation {
 	}
 	if k.WasLost {
 		o.Kind = HeldLostKind
+	}
+	if k.IsFile {
+		o.Kind = fileKind
+	}
+	if k.IsFile && k.WasLost {
+		o.Kind = fileLostKind
 	}
 	if k.DamagedAt != "" {
 		o.Kind = DamagedKind
@@ -88,6 +100,9 @@ func (o Observation) KnownSegment() (recovery.KnownSegment, bool) {
 	case HeldKind, HeldLostKind:
 		k.WasLost = o.Kind == HeldLostKind
 		k.HoldID, k.Prefixes, _ = strings.Cut(o.Lineage, ",")
+	case fileKind, fileLostKind:
+		k.IsFile = true
+		k.WasLost = o.Kind == fileLostKind
 	case DamagedKind:
 		k.DamagedAt = o.Lineage
 	case ReadFailureKind, ReadFailureOverKind:

@@ -121,6 +121,10 @@ const LastBackup = "last good backup"
 // that a recovery needs.
 const Recovery = "recovery"
 
+// CheckpointFile tells a restart on Multiplatforms where to begin. It is also the object of the
+// [LogError] finding that this file is gone.
+const CheckpointFile = "amqalchk.fil"
+
 // DiskSpace is the object of an [ImagesNotRecorded] finding that the images lack room, or would free none.
 const DiskSpace = "disk space"
 

@@ -100,6 +100,8 @@ func (f Finding) MayPreventRecovery() bool {
 		return f.Object == Watch
 	case f.Object == Rollback: // the log has room again
 		return false
+	case f.Code == LogError && f.Object == CheckpointFile: // only a warning, because MQ may write it again
+		return true
 	case f.Code == DiskFilling: // a recovery also writes to the log
 		isUnwritable := f.Measurement.Value >= 100 || f.Measurement.Unit == "" // full, or read-only or without inodes
 		return f.Severity == Critical && isUnwritable && !strings.HasSuffix(f.Object, OtherDiskSuffix)

@@ -22,6 +22,7 @@ import (
 //     the numbers of the first and the last, such as 7 for A0000007.
 //   - With MessageID, it is a message on IBM i whose problem had not ended when a run last read it.
 //     Segment is the receiver that was attached then, and Position is its attach time.
+//   - With IsFile, Segment is no segment, but another file that a recovery needs and that a run has seen.
 //
 // On z/OS, Library is the member. A log gets another name when it is offloaded, so in a range the
 // first RBA of a segment takes the place of its name.
@@ -34,7 +35,8 @@ type KnownSegment struct {
 	DamagedAt string `json:"damaged_at,omitzero"` // the local time of the system's message
 	HoldID    string `json:"hold_id,omitzero"`
 	Prefixes  string `json:"prefixes,omitzero"` // of the copies of a series, with commas
-	WasLost   bool   `json:"was_lost,omitzero"` // the last run found the series lost
+	WasLost   bool   `json:"was_lost,omitzero"` // the last run found the series or the file lost
+	IsFile    bool   `json:"is_file,omitzero"`
 
 	FailedAt string `json:"failed_at,omitzero"` // the time of MQ's message
 	// Awaits lists, with commas, what must be recovered to show that MQ can read the segment after

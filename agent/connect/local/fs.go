@@ -50,6 +50,10 @@ func readRegular(ctx context.Context, path string) (_ []byte, err error) {
 		return nil, err
 	case !info.Mode().IsRegular():
 		return nil, fmt.Errorf("%s is not a regular file", path)
+	case info.Size() > connect.MaxOutput && mq.IsErrorLog(path):
+		omitted := info.Size() - connect.ErrorLogEnd
+		label := strings.NewReader(fmt.Sprintf("%s%d\n", mq.OmittedLabel, omitted))
+		return connect.ReadAll(ctx, io.MultiReader(label, io.NewSectionReader(f, omitted, connect.ErrorLogEnd)))
 	case info.Size() > connect.MaxOutput:
 		return nil, fmt.Errorf("%s has %d bytes, more than %d MiB", path, info.Size(), connect.MaxOutput>>20)
 	}

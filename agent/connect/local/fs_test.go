@@ -293,3 +293,26 @@ func TestRemoveDetectsOneSecond(t *testing.T) {
 		}
 	})
 }
+
+// Of an error log above the limit, ReadFile returns the end. Any other file of that size is an error.
+func TestReadFileReturnsEndOfLargeErrorLog(t *testing.T) {
+	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
+		const size, end = connect.MaxOutput + 1000, "the last record\n"
+		for name, isErrorLog := range map[string]bool{"AMQERR01.LOG": true, "AMQ1.0.FDC": false} {
+			path := filepath.Join(fx.logDir, name)
+			f, err := os.Create(path)
+			must(t, err)
+			_, err = f.WriteAt([]byte(end), int64(size-len(end))) // a sparse file
+			must(t, errors.Join(err, f.Close()))
+
+			body, err := fx.files.ReadFile(connect.ExpectResponse(t.Context(), mq.Query{Language: mq.File, Text: path}), path)
+			omitted, content := mq.CutOmitted(body)
+			switch {
+			case (err == nil) != isErrorLog:
+				t.Errorf("%s: got the error %v", name, err)
+			case isErrorLog && (omitted == 0 || omitted+int64(len(content)) != size || !bytes.HasSuffix(content, []byte(end))):
+				t.Errorf("%s: got %d bytes after %d that were omitted", name, len(content), omitted)
+			}
+		}
+	})
+}

@@ -55,18 +55,26 @@ func (f fileSystem) output(ctx context.Context, script, path string, args ...str
 }
 
 // catScript prints the file $1 only if it is a regular file. ls may misprint the target of a
-// link, so the result is compared with the file.
-const catScript = requireFunc + `test -h "$1" || require "$1"
+// link, so the result is compared with the file. If the file has more than $2 bytes, it prints only
+// about the last $3, after a line that begins with $4.
+const catScript = requireFunc + `show() {
+	test -n "$2" && size=$(wc -c < "$1") && test $size -gt "$2" || exec cat < "$1"
+	blocks=$(((size-$3)/1048576)); echo "$4$((blocks*1048576))"; exec dd bs=1048576 skip=$blocks < "$1"
+}
+test -h "$1" || require "$1"
 test -f "$1" || { echo "$1: not a regular file" >&2; exit 1; }
 real=$1 n=0
 while test -h "$real" && test $n -lt 40; do
 	link=$(ls -ld -- "$real"); link=${link#*" -> "} n=$((n+1))
 	case $link in /*) real=$link;; *) real=${real%/*}/$link;; esac
 done
-case ${real##*/} in "${1##*/}"*) test $n = 0 || { test ! -h "$real" && test "$real" -ef "$1"; } && exec cat < "$1";; esac
+case ${real##*/} in "${1##*/}"*) test $n = 0 || { test ! -h "$real" && test "$real" -ef "$1"; } && show "$@";; esac
 echo "$1 is a symbolic link to a file of another name" >&2; exit 1`
 
 func (f fileSystem) ReadFile(ctx context.Context, path string) ([]byte, error) {
+	if mq.IsErrorLog(path) {
+		return f.output(ctx, catScript, path, strconv.Itoa(connect.MaxOutput), strconv.Itoa(connect.ErrorLogEnd), mq.OmittedLabel)
+	}
 	return f.output(ctx, catScript, path)
 }
 

@@ -136,12 +136,30 @@ func (r *logReader) readErrorLogFiles(dir string) (files []errlog.File, paths []
 				}
 			default:
 				r.SetObserved(response) // the age of messages is measured from this time
-				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(response.Body)})
-				isEnough = len(response.Body) > largeErrorLog && r.hasBothPoints(path, response.Body)
+				content, isPartial := completeRecords(response.Body)
+				files = append(files, errlog.File{Name: path, Log: bytes.NewReader(content)})
+				isEnough = isPartial || len(content) > largeErrorLog && r.hasBothPoints(path, content)
 			}
 		}
 	}
 	return files, paths, reason
+}
+
+// completeRecords returns the content of an error log. If the response has only the end of the file, it
+// leaves out the record that was cut. The older files are then of no use, because they end before a gap.
+func completeRecords(response []byte) (content []byte, isPartial bool) {
+	omitted, content := mq.CutOmitted(response)
+	if omitted == 0 {
+		return content, false
+	}
+	_, content, _ = bytes.Cut(content, []byte("\n"))
+	if bytes.HasPrefix(content, []byte("{")) { // in JSON, each line is a record
+		return content, true
+	}
+	if separator := bytes.Index(content, []byte("\n-----")); separator >= 0 {
+		_, content, _ = bytes.Cut(content[separator+1:], []byte("\n"))
+	}
+	return content, true
 }
 
 // largeErrorLog is the size above which an error log with both recovery points makes the older
@@ -352,7 +370,11 @@ func (r *logReader) readTextErrorLog() {
 		if !ok {
 			break
 		}
-		files = append(files, errlog.File{Name: path, Log: bytes.NewReader(body)})
+		content, isPartial := completeRecords(body)
+		files = append(files, errlog.File{Name: path, Log: bytes.NewReader(content)})
+		if isPartial {
+			break
+		}
 	}
 	marks, _ := errlog.Watermarks(r.Target.Name, files...) // failures read before an error still count
 	r.errorLog = &marks

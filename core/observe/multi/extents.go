@@ -167,6 +167,7 @@ func (r *logReader) readLog() {
 		r.Inventory.Remover = recovery.ByManager
 		r.AddFinding(finding.CircularLog, "the log is circular: all its files are in use and must not be deleted")
 		r.checkCircular()
+		r.ReadKnownFiles()
 	} else {
 		r.readLinearLog()
 	}
@@ -175,6 +176,7 @@ func (r *logReader) readLog() {
 	r.checkQuorum()
 	r.reportDamage()
 	r.checkFailedRecoveries()
+	r.checkCheckpointFile()
 }
 
 // reportDamage reports the damaged queues, for which [recovery.Decide] keeps more log.

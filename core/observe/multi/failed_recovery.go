@@ -57,8 +57,15 @@ func (r *logReader) readRecoveryMessages() []observe.RecoveryMessage {
 			}
 			break
 		}
-		older, begin := r.parseRecoveryMessages(response.Body)
+		content, isPartial := completeRecords(response.Body)
+		older, begin := r.parseRecoveryMessages(content)
 		messages = append(older, messages...)
+		if isPartial {
+			if hasRun && begin.After(lastRun.At) {
+				r.reportErrorLogSkipped(name, begin)
+			}
+			break
+		}
 		hasRotated := hasRun && (begin.IsZero() || begin.After(lastRun.At))
 		if !hasRotated && !r.HasNewFailure(messages) {
 			break
@@ -71,6 +78,13 @@ func (r *logReader) readRecoveryMessages() []observe.RecoveryMessage {
 func (r *logReader) reportErrorLogNotRead(name string, err error) {
 	f := finding.New(finding.CheckSkipped, "mqhk cannot see whether a recovery has failed (%v)", err).About(finding.Recovery)
 	r.Report(f.WithRemedy("Let mqhk read %s.", name))
+}
+
+// reportErrorLogSkipped says that more was written since the last run than mqhk reads of a large file.
+func (r *logReader) reportErrorLogSkipped(name string, begin time.Time) {
+	f := finding.New(finding.CheckSkipped, "mqhk reads only the end of %s, and cannot see whether a recovery has failed between the last run and %s",
+		name, begin.Format(time.RFC3339))
+	r.Report(f.About(finding.Recovery).WithRemedy("Find out what fills the error log, or run mqhk more often."))
 }
 
 // parseRecoveryMessages also returns the time of the file's first record, or zero if it has none.

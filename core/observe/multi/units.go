@@ -83,27 +83,33 @@ func ErrorLogEnd(ctx context.Context, querier mq.Querier, target mq.Target) (obs
 // back units of work (AMQ7469), followed by those that name the units and applications. It returns
 // none if there was no rollback. A position, unlike a time, needs neither a clock nor a time zone.
 func RollbacksAfter(ctx context.Context, querier mq.Querier, target mq.Target, from observe.ErrorLogPosition) ([]string, error) {
-	read := func(name string) ([]byte, error) {
+	// offset is that of the content in the file, which may have been read only in part.
+	read := func(name string) (offset int64, content []byte, err error) {
 		response, err := querier.Query(ctx, mq.Query{Language: mq.File, QueueManager: target.Name, Text: mq.JoinPath(from.Directory, name)})
-		return response.Body, err
+		offset, content = mq.CutOmitted(response.Body)
+		return offset, content, err
 	}
-	log, err := read(newestErrorLog)
+	offset, log, err := read(newestErrorLog)
 	if err != nil {
 		return nil, err
 	}
-	if int64(len(log)) < from.Offset { // MQ has begun a new file
-		previous, err := read(previousErrorLog)
+	if offset == 0 && int64(len(log)) < from.Offset { // MQ has begun a new file
+		var previous []byte
+		offset, previous, err = read(previousErrorLog)
 		if err != nil {
 			return nil, err
 		}
 		log = slices.Concat(previous, log)
 	}
-	if int64(len(log)) < from.Offset {
+	switch {
+	case offset > from.Offset:
+		return nil, errors.New("the error log has grown by more than mqhk reads")
+	case offset+int64(len(log)) < from.Offset:
 		return nil, errors.New("the error log has been shortened")
 	}
 
 	var rollbacks, names []string
-	for record, err := range errlog.Scan(bytes.NewReader(log[from.Offset:])) {
+	for record, err := range errlog.Scan(bytes.NewReader(log[from.Offset-offset:])) {
 		switch {
 		case err != nil: // a damaged part, such as the rest of a record that was being written
 		case record.Meaning() == errlog.RolledBack && len(rollbacks) == 0:

@@ -14,13 +14,13 @@ import (
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
 
-// hiddenFaults are the faults that no command shows. Only after one of these, or without
+// hiddenFaults are the faults that no command shows. Only after one of these, or with a corrupt
 // checkpointFile, may mqhk promise a recovery that fails.
 var hiddenFaults = []string{flipByte}
 
 const flipByte = "flip-byte"
 
-// checkpointFile is needed for a restart, but mqhk does not check it.
+// checkpointFile is needed for a restart, but mqhk does not check its content.
 const checkpointFile = "amqalchk.fil"
 
 // isCutOff reports whether a structure could not be recovered because no member can reach the coupling
@@ -32,9 +32,12 @@ func (s *truthSite) isCutOff(a answer, failure error) bool {
 	return s.hasFault("lose-connectivity") && isReported && strings.Contains(failure.Error(), unreachable)
 }
 
-// isCheckpointFault reports whether a recovery has failed because of a fault in checkpointFile.
+// isCheckpointFault reports whether a recovery has failed because of the content of checkpointFile.
 func (s *truthSite) isCheckpointFault(failure error) bool {
-	return strings.Contains(fmt.Sprint(s.injected), checkpointFile) && strings.Contains(failure.Error(), checkpointFile)
+	isCorrupt := slices.ContainsFunc(s.injected, func(args []string) bool {
+		return args[0] != "lose-file" && strings.Contains(fmt.Sprint(args), checkpointFile)
+	})
+	return isCorrupt && strings.Contains(failure.Error(), checkpointFile)
 }
 
 // hasHiddenFault is false once a recovery has failed on such a fault. With two faults, it is
@@ -216,6 +219,9 @@ func (s *truthSite) tryArguments(f fault) bool {
 }
 
 func (s *truthSite) tryFault(args []string) bool {
+	if inject, ok := unseenFaults[args[0]]; ok {
+		return inject(s)
+	}
 	if args[0] == loseArchiveLog && len(args) > 1 {
 		bothCopies := strings.NewReplacer("ARC1", "ARC?", "ARC2", "ARC?").Replace(args[1])
 		for _, file := range s.systemFiles(oneOf(s.rand, args[1], bothCopies, bothCopies, bothCopies)) {

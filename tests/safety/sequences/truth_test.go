@@ -418,6 +418,8 @@ func (s *truthSite) compare(stage string, isRepaired bool, flags ...string) {
 		s.counts["images in a corrupt segment"]++
 	case a.Recoverable == "no" && s.hasLogOfAnyBackup():
 		wrong("no, but every recovery works", a.Findings)
+	case a.Recoverable == "unverified" && !s.hasFault(loseTape):
+		wrong("unverified, although mqhk can look", a.Findings)
 	case a.Recoverable == "unknown" && isRepaired:
 		wrong("unknown at a healthy site", a.Findings)
 	}
