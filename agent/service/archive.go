@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/drivers"
@@ -211,14 +212,14 @@ type RestoreRequest struct {
 	// Unauthenticated also accepts copies that neither a key nor the ledger confirms.
 	Unauthenticated bool
 
-	// Document (NAME or NAME@VERSION) and To (a local directory) are for [Service.RestoreDocument].
-	Document, To string
+	To       string // a directory on this machine that gets the files instead of the target
+	Document string // NAME or NAME@VERSION, for [Service.RestoreDocument]
 }
 
 // Restore copies segments from the stores back to the target, and places a hold on them
 // so that the next run does not delete them again. It works even if the ledger is damaged
 // or unrelated parts of the configuration are invalid. It may return results together
-// with an error.
+// with an error. With r.To, it writes the segments to that directory instead, and places no hold.
 func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Result, error) {
 	options := restore.Options{Needed: r.Needed || r.For != "", For: recovery.ParseRangeKind(r.For), Store: r.Store}
 	switch {
@@ -226,6 +227,8 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		return nil, InvalidErrorf("specify what to restore with exactly one of: segment names, --needed, --for restart or --for media")
 	case r.For != "" && options.For != recovery.Restart && options.For != recovery.Media:
 		return nil, InvalidErrorf("--for %q is not one of restart, media", r.For)
+	case r.To != "":
+		return s.exportSegments(ctx, r, options)
 	}
 	sess, err := s.openForChange(ctx, r.Source, r.Target, r.Store, emergency)
 	if err != nil {
@@ -233,12 +236,9 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	}
 	defer sess.close()
 	sess.readsAllStores = r.Store == "" // the policies and the ledger may be lost or damaged
-	for _, text := range r.Segments {
-		segments, err := drivers.For(sess.target).ParseRange(text)
-		if err != nil {
-			return nil, InvalidError(err)
-		}
-		options.Segments = append(options.Segments, segments)
+	options.Segments, err = parseRanges(sess.target, r.Segments)
+	if err != nil {
+		return nil, err
 	}
 	now, err := sess.targets.now(ctx, sess.target)
 	if err != nil {
@@ -275,6 +275,66 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 		sess.recordRestore(ctx, options, results, err)
 	}
 	return results, ClassifyLedgerError(err)
+}
+
+func parseRanges(target mq.Target, texts []string) ([]string, error) {
+	var ranges []string
+	for _, text := range texts {
+		segments, err := drivers.For(target).ParseRange(text)
+		if err != nil {
+			return nil, InvalidError(err)
+		}
+		ranges = append(ranges, segments)
+	}
+	return ranges, nil
+}
+
+// exportSegments writes segments to the directory r.To. It records nothing, because the target does not change.
+func (s *Service) exportSegments(ctx context.Context, r RestoreRequest, options restore.Options) ([]restore.Result, error) {
+	if r.Until != "" {
+		return nil, InvalidErrorf("--until cannot be used with --to, which places no hold")
+	}
+	var sess *Session
+	var err error
+	if options.Needed {
+		sess, err = s.openForChange(ctx, r.Source, r.Target, r.Store, emergency|optionalLedger)
+	} else {
+		sess, err = s.openStores(ctx, CopyFilter{Store: r.Store}, emergency|optionalLedger)
+	}
+	if err != nil {
+		return nil, err
+	}
+	defer sess.close()
+	sess.readsAllStores = r.Store == ""
+	options.Target = sess.target
+	if !options.Needed {
+		options.Target = sess.targetOfSegments(withoutPlatform(r.Target), r.Segments[0])
+	}
+	options.Segments, err = parseRanges(options.Target, r.Segments)
+	if err != nil {
+		return nil, err
+	}
+	sess.acceptUnauthenticated(ctx, options.Target.Name, r.Unauthenticated)
+	options.Env = sess.RunOptions(connect.Plan).Env
+	options.OmittedStore = sess.Config.OmittedStore
+
+	results, err := restore.Export(ctx, options, r.To, r.DryRun)
+	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) || errors.Is(err, restore.ErrBadDirectory) {
+		return results, InvalidError(err)
+	}
+	return results, failedError(err)
+}
+
+// targetOfSegments returns the target with a name. If the configuration has none, as on a spare host, the
+// name is that of a queue manager, and the name of one of its segments shows the platform.
+func (s *Session) targetOfSegments(name, segment string) mq.Target {
+	if configured, ok := s.Config.Target(name); ok {
+		return configured.Target
+	}
+	if strings.Contains(strings.ToUpper(segment), ".LOG") {
+		return mq.Target{Name: name, Platform: mq.Multiplatforms}
+	}
+	return mq.Target{Name: name, Platform: mq.IBMi}
 }
 
 func (s *Session) recordRestore(ctx context.Context, options restore.Options, results []restore.Result, failure error) {

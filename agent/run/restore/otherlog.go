@@ -1,6 +1,7 @@
 package restore
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -227,5 +228,5 @@ func otherLogError(candidates []storedSegment, snap snapshot.Snapshot) error {
 	}
 	slices.Sort(choices)
 	return fmt.Errorf("%s: %w (current log: %s); if you are recovering that log, for example from a backup, select the copy by checksum and append ..LAST for a range: %s",
-		candidates[0].id(), ErrOtherLog, snap.Inventories[0].Incarnation, strings.Join(slices.Compact(choices), " or "))
+		candidates[0].id(), ErrOtherLog, cmp.Or(snap.Inventories[0].Incarnation, "unknown"), strings.Join(slices.Compact(choices), " or "))
 }

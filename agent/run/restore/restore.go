@@ -1,4 +1,5 @@
-// Package restore copies archived segments from the stores back to a target.
+// Package restore copies archived segments from the stores back to a target or, with [Export], to a
+// directory on this machine.
 //
 // A restore is an emergency command, so it needs only a store and the target. If the
 // ledger works, the restore is recorded, and a hold keeps later runs from deleting the
@@ -79,6 +80,9 @@ type Result struct {
 	// Cause is equal for results whose Evidence differs only in the details of the segment. It
 	// is empty if Evidence has no such details.
 	Cause string
+
+	// IsInPlace is set for a file that [Export] skips, because the directory already has it.
+	IsInPlace bool
 
 	// LimitsWindow is set for log of the recovery window that is skipped, because it does not fit or
 	// is lost. A backup can then be rolled forward if it was started after UsableSince, which is zero
@@ -171,6 +175,7 @@ func (r *restorer) tryLedger(update func() error) {
 type restorer struct {
 	Options
 
+	exportDir  string          // set for [Export]
 	holdID     int64           // the hold that this restore placed, or 0
 	meter      *progress.Meter // bytes restored; nil if progress is not shown
 	prefetched map[recovery.Copy]chan *bytes.Buffer
@@ -198,19 +203,9 @@ func (r *restorer) dryRun(ctx context.Context) ([]Result, error) {
 // selectSegments observes the target and returns the stored segments to restore, and a
 // failed result for each required segment that has no copy or a visible defect.
 func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []storedSegment, []Result, error) {
-	snap, err := r.observe(ctx)
+	snap, err := r.observeActive(ctx)
 	if err != nil {
 		return snap, nil, nil, err
-	}
-	if snap.IsStandby() && snap.NotLocal != "" {
-		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s; %w", r.Target, connect.ErrNotLocal, snap.NotLocal, ErrStandby)
-	}
-	if why := snap.NotLocal; why != "" {
-		return snap, nil, nil, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)
-	}
-	// The log may have been moved to make room for this restore, which overwrites nothing.
-	if misplaced, _ := r.CheckLocation(ctx, r.Target, snap); len(misplaced) > 0 {
-		r.Log.Warn("the log directory may be that of another log", "reason", misplaced[0].Message, "remedy", misplaced[0].Remedy)
 	}
 	// A store may also hold segments of other logs with the same names, for example from
 	// before the queue manager was re-created.
@@ -226,6 +221,9 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	wanted, err := selectByName(restorable, r.Segments)
 	if err == nil {
 		err = checkFitsChain(wanted, snap, r.Segments)
+	}
+	if err == nil && r.exportDir != "" && snap.SegmentsAreFiles() {
+		err = checkOneLog(wanted, snap)
 	}
 	storeErr := r.checkStoresExist(ctx)
 	if storeErr == nil {
@@ -280,6 +278,28 @@ func (r *restorer) selectSegments(ctx context.Context) (snapshot.Snapshot, []sto
 	}
 	wanted, skipped := r.withWindow(ctx, snap, restorable, union(restorable, wanted, required))
 	return snap, wanted, append(results, skipped...), nil
+}
+
+// observeActive returns a snapshot of the instance that has the log. An export of named segments needs none.
+func (r *restorer) observeActive(ctx context.Context) (snapshot.Snapshot, error) {
+	if r.exportDir != "" && !r.Needed {
+		return r.unobserved(), nil
+	}
+	snap, err := r.observe(ctx)
+	if err != nil {
+		return snap, err
+	}
+	if snap.IsStandby() && snap.NotLocal != "" {
+		return snap, fmt.Errorf("restoring on %s: %w: %s; %w", r.Target, connect.ErrNotLocal, snap.NotLocal, ErrStandby)
+	}
+	if why := snap.NotLocal; why != "" {
+		return snap, fmt.Errorf("restoring on %s: %w: %s", r.Target, connect.ErrNotLocal, why)
+	}
+	// The log may have been moved to make room for this restore, which overwrites nothing.
+	if misplaced, _ := r.CheckLocation(ctx, r.Target, snap); len(misplaced) > 0 {
+		r.Log.Warn("the log directory may be that of another log", "reason", misplaced[0].Message, "remedy", misplaced[0].Remedy)
+	}
+	return snap, nil
 }
 
 // defectResults returns a failed result for each required segment that is on the system, but has
@@ -599,7 +619,9 @@ func (r *restorer) restoreInOrder(ctx context.Context, writer connect.Writer, wa
 			return context.Cause(ctx)
 		default:
 			r.prefetch(ctx, results[i:])
-			result.Copy, result.State, result.Evidence = r.restoreFromAnyStore(ctx, writer, wanted[i])
+			result.Copy, result.State, result.Evidence = r.fromAnyStore(wanted[i], func(c recovery.Copy, item *progress.Item) (bool, error) {
+				return r.restoreCopy(ctx, writer, c, item)
+			})
 		}
 		if result.State == sdk.Failed {
 			stopReason = result.Segment.String() + ", which is newer, was not restored"
@@ -628,15 +650,15 @@ func (r *restorer) liftHold(ctx context.Context, id int64) error {
 	return r.Ledger.LiftHold(ctx, id, r.Owner(), sameLog...)
 }
 
-// restoreFromAnyStore tries the segment's copies in turn, and returns the copy that it
+// fromAnyStore tries the segment's copies in turn, and returns the copy that it
 // restored. It goes on to the next copy only if a copy is damaged or unreadable, or if
 // its store has no library for save files (IBM i).
-func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Writer, seg storedSegment) (_ recovery.Copy, _ sdk.State, evidence string) {
+func (r *restorer) fromAnyStore(seg storedSegment, restore func(recovery.Copy, *progress.Item) (damaged bool, err error)) (_ recovery.Copy, _ sdk.State, evidence string) {
 	item := r.meter.Item(seg.copies[0].Bytes)
 	defer item.Finish()
 	var problems []error
 	for _, c := range seg.copies {
-		damaged, err := r.restoreCopy(ctx, writer, c, item)
+		damaged, err := restore(c, item)
 		if err == nil {
 			return c, sdk.Done, "from store " + c.Store + ", SHA-256 " + c.SHA256
 		}
@@ -648,24 +670,32 @@ func (r *restorer) restoreFromAnyStore(ctx context.Context, writer connect.Write
 	return seg.copies[0], sdk.Failed, errors.Join(problems...).Error()
 }
 
-// restoreCopy restores one copy. If that fails, damaged reports whether the cause was a
-// damaged or unreadable copy.
+// restoreCopy restores one copy on the target. Its results are those of [restorer.readCopy].
 func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c recovery.Copy, item *progress.Item) (damaged bool, err error) {
+	return r.readCopy(ctx, c, item, func(content io.Reader) error {
+		finish := func(error) {}
+		if !r.ledgerFailed { // without the lease, an apply would take the file for a leftover
+			r.tryLedger(func() (err error) {
+				finish, err = r.RecordSaveFile(ctx, r.Target, c.Segment, c.Store)
+				return err
+			})
+		}
+		_, err := writer.Restore(ctx, c, r.Stores[c.Store], content)
+		finish(err)
+		return err
+	})
+}
+
+// readCopy passes the content of a copy to write. The content ends with an error unless it is intact. If
+// anything fails, damaged reports whether the cause was a damaged or unreadable copy.
+func (r *restorer) readCopy(ctx context.Context, c recovery.Copy, item *progress.Item, write func(io.Reader) error) (damaged bool, err error) {
 	backend := r.Backends[c.Store]
 	content, err := r.open(ctx, c)
 	if err != nil {
 		return true, err
 	}
 	reader := &errorRecordingReader{Reader: item.Reader(content)}
-	finish := func(error) {}
-	if !r.ledgerFailed { // without the lease, an apply would take the file for a leftover
-		r.tryLedger(func() (err error) {
-			finish, err = r.RecordSaveFile(ctx, r.Target, c.Segment, c.Store)
-			return err
-		})
-	}
-	_, err = writer.Restore(ctx, c, r.Stores[c.Store], reader)
-	finish(err)
+	err = write(reader)
 	err = errors.Join(err, content.Close())
 	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {

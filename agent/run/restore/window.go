@@ -41,6 +41,9 @@ func (r *restorer) withWindow(ctx context.Context, snap snapshot.Snapshot, resto
 		r.Log.Warn("the recovery window needs older log too; to roll a restored backup forward, restore with --needed", "target", r.Target.Name)
 		return wanted, nil
 	}
+	if r.exportDir != "" { // the disk of the target sets no limit
+		return union(restorable, wanted, window), nil
+	}
 	space, err := r.LogSpace(ctx, r.Target)
 	if err != nil {
 		return union(restorable, wanted, window), nil // checkRoom warns
@@ -115,6 +118,9 @@ func addUsableSince(snap snapshot.Snapshot, results []Result) {
 		case sdk.Done, sdk.Planned:
 			restored = append(restored, result.Segment)
 		default:
+			if result.IsInPlace {
+				restored = append(restored, result.Segment)
+			}
 		}
 	}
 	since := snap.Inventories[0].UsableWith(restored)

@@ -66,7 +66,7 @@ func commands() map[string]command {
 	none, optional, one, two := [2]int{0, 0}, [2]int{0, 1}, [2]int{1, 1}, [2]int{2, 2}
 	return map[string]command{
 		"crtmqm":   {"[-z] [-q] [-c Text] [-u DeadQ] [-lc | -ll | -lla | -lln] [-lf Pages] [-lp Files] [-ls Files] [-ld LogPath] [-md DataPath] QMgrName", one, exitBadParameter, crtmqm},
-		"strmqm":   {"[-z] [QMgrName]", optional, exitBadParameter, strmqm},
+		"strmqm":   {"[-z] [-ns] [QMgrName]", optional, exitBadParameter, strmqm},
 		"endmqm":   {"[-z] [-c | -w | -i | -p] QMgrName", one, exitBadParameter, endmqm},
 		"dltmqm":   {"[-z] QMgrName", one, exitBadParameter, dltmqm},
 		"dspmq":    {"[-m QMgrName] [-o all|default|installation|standby|status] [-s] [-x] [-a] [-n]", none, exitBadArguments, dspmq},

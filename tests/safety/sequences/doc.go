@@ -145,6 +145,10 @@
 // instance. They fail over before and after the fault, and the old host may be lost. The answers are
 // those of the active target. TestTruthOfFailovers plays such cases with lost, corrupt and restored log.
 //
+// TestTruthOfUnseenFaults plays the faults that no command of MQ shows: a lost checkpoint file, a
+// failed recovery at the end of a very large error log, and lost tapes that were never catalogued.
+// Only after the last may the answer be unverified.
+//
 // A new fault joins by itself, with arguments for the placeholders in its usage. If the test does
 // not know a placeholder, or the simulator always refuses the fault, TestTruthInjectsEveryFault fails.
 //

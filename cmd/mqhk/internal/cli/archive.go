@@ -364,7 +364,7 @@ func (a *app) archiveRestoreCommand() *cobra.Command {
 	var verbose bool
 	cmd := &cobra.Command{
 		Use:   "restore TARGET [SEGMENT]...",
-		Short: "Restore segments and place a hold on them, or the files of a document",
+		Short: "Restore segments and place a hold on them, or write segments or a document to a directory",
 		Long: `Restore segments (receivers or extents) to the system that they were saved
 from. Select them in one of three ways:
 
@@ -403,15 +403,25 @@ mqhk never restores automatically, so this command needs no --apply. Use
 --dry-run to print the commands without changing anything: for the first segment
 of each range or, with --verbose, for every segment.
 
+With --to, the segments are written to a directory on this machine instead, for a
+drill on a spare host; see docs/guides/drill.md. On IBM i, each receiver becomes a
+save file, NAME.savf. Nothing changes on the target, no hold is placed, a running
+apply goes on, and no file is overwritten. If you name the segments, the target is
+not contacted, and need not be in the configuration.
+
 With --document and --to, the files of a document, such as a configuration backup,
 are written to a directory on this machine instead. That needs neither the target
 nor the ledger. No file is overwritten, and nothing is sent to the queue manager.`,
 		Example: `  mqhk archive restore ORDERS --needed --dry-run
   mqhk archive restore ORDERS AMQA000003..AMQA000007
   mqhk archive restore QM1 --for restart
+  mqhk archive restore QM1 --needed --to drill
   mqhk archive restore QM1 --document configuration --to backup`,
 		Args: cobra.MinimumNArgs(1),
 		RunE: func(cmd *cobra.Command, args []string) error {
+			if cmd.Flags().Changed("to") && request.To == "" { // as from an unset variable; it must not restore on the target
+				return service.InvalidErrorf("--to needs the name of a directory")
+			}
 			return a.archiveRestore(cmd.Context(), request, args[0], args[1:], verbose)
 		},
 	}
@@ -422,7 +432,7 @@ nor the ledger. No file is overwritten, and nothing is sent to the queue manager
 	cmd.Flags().StringVar(&request.For, "for", "", "restore the missing segments that this `RECOVERY` needs: restart or media")
 	cmd.Flags().StringVar(&request.Until, "until", "", "hold the restored segments at most until `TIME`, such as 7d or 2026-06-04T12:00:00+02:00 (default 7d; 12h with --for media while the queue manager runs)")
 	cmd.Flags().StringVar(&request.Document, "document", "", "restore the files of the document `NAME[@VERSION]` (default version: the newest)")
-	cmd.Flags().StringVar(&request.To, "to", "", "write the files of the document to the local directory `DIR`")
+	cmd.Flags().StringVar(&request.To, "to", "", "write the segments, or the files of the document, to the local directory `DIR`")
 	cmd.Flags().BoolVar(&request.Unauthenticated, "unauthenticated", false,
 		"also use copies that neither a key nor the ledger confirms, as when only the recovery key is left")
 	cmd.Flags().BoolVar(&request.DryRun, "dry-run", false, "print the commands without changing anything")
@@ -432,10 +442,13 @@ nor the ledger. No file is overwritten, and nothing is sent to the queue manager
 func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest, target string, segments []string, verbose bool) error {
 	request.Target = target
 	request.Segments = segments
-	if request.Document != "" || request.To != "" {
+	if request.Document != "" {
 		return a.restoreDocument(ctx, request)
 	}
 	list, restoreErr := cliutil.WithProgress(a.App, func(s *service.Service) ([]restore.Result, error) { return s.Restore(ctx, request) })
+	if len(list) == 0 && restoreErr == nil && request.To != "" {
+		return a.PrintResult([]restoreRow{}, func() string { return "nothing to write: no segment that a recovery needs is only in a store\n" })
+	}
 	if len(list) == 0 && restoreErr == nil {
 		text := "nothing to restore: no segment needed for recovery is known to be missing\n"
 		if request.For == "restart" {
@@ -445,7 +458,7 @@ func (a *app) archiveRestore(ctx context.Context, request service.RestoreRequest
 		text += "If the queue manager has ended, mqhk cannot detect that the newest segments of its log are missing or damaged.\n"
 		return a.PrintResult([]restoreRow{}, func() string { return text })
 	}
-	if err := a.printRestoreResults(list, verbose); err != nil {
+	if err := a.printRestoreResults(list, request.To, verbose); err != nil {
 		return err
 	}
 	if restoreErr != nil {
@@ -488,7 +501,8 @@ type restoreRow struct {
 	cause       string // equal for rows that can share a line
 }
 
-func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
+// printRestoreResults prints the results of a restore. dir is the value of --to.
+func (a *app) printRestoreResults(list []restore.Result, dir string, verbose bool) error {
 	rows := make([]restoreRow, len(list))
 	for i, result := range list {
 		rows[i] = restoreRow{
@@ -502,8 +516,20 @@ func (a *app) printRestoreResults(list []restore.Result, verbose bool) error {
 	}
 	return a.PrintText(rows, func(out *cliutil.Text) {
 		writeRestoreRows(out, rows, verbose)
+		if written := countDone(list); dir != "" && written > 0 {
+			out.Printf("\nWrote %s to %s. The target is unchanged, and no hold was placed.\n", humanize.Count(written, "file"), dir)
+		}
 		writeWindowLimit(out, list)
 	})
+}
+
+func countDone(list []restore.Result) (count int) {
+	for _, result := range list {
+		if result.State == sdk.Done {
+			count++
+		}
+	}
+	return count
 }
 
 // writeWindowLimit says which backups are usable, if log of the recovery window was left out.
