@@ -131,6 +131,10 @@ type journalReader struct {
 	listed           map[recovery.SegmentID]Receiver // the receivers in the system's listing
 	archive          *archiveIndex                   // the receivers that have a copy in a store
 
+	// contradicted has, by the source of a point, the listed receiver that its time falls in, although MQ
+	// reports its receiver as not on the system; see locateDeleted.
+	contradicted map[string]string
+
 	statusAt      time.Time // of the response to DISPLAY QMSTATUS; zero if unknown
 	isStopped     bool      // DISPLAY QMSTATUS found the queue manager unavailable
 	statusMissing bool      // DISPLAY QMSTATUS returned no STATUS

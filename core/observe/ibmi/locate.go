@@ -22,6 +22,7 @@ func (jr *journalReader) locatePoints(timeline []slot) ([]int, []slot) {
 	for i, s := range timeline {
 		lifetimes[i] = s.lifetime
 	}
+	jr.contradicted = map[string]string{}
 	slotIndexes := make([]int, len(jr.points))
 	var unlocated []int
 	for i, point := range jr.points {
@@ -178,7 +179,8 @@ func (jr *journalReader) oldestByTime(lifetimes []lifetime, point recoveryPoint)
 //   - The time also fits a newer slot whose receiver is not on the system. The older slot
 //     is used, with a finding.
 //   - Otherwise the report contradicts the list of receivers, perhaps because the clock
-//     is wrong. The result is beforeAll, with a finding that blocks deletion.
+//     is wrong, or because a gap keeps a restored receiver from joining the chain. The result
+//     is beforeAll, with a finding that blocks deletion.
 func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, point recoveryPoint) int {
 	if index := jr.locateByHistory(timeline, lifetimes, point); index >= 0 {
 		return index
@@ -197,6 +199,7 @@ func (jr *journalReader) locateDeleted(timeline []slot, lifetimes []lifetime, po
 		"system, but that time falls in %s, which is; if it was restored "+
 		"manually, make the queue manager publish its recovery points again", point.source, point.entryTime, timeline[index].segment.ID).
 		WithRemedy("Find the receiver and restore it before you delete anything."))
+	jr.contradicted[point.source] = timeline[index].segment.ID.Name
 	return beforeAll
 }
 

@@ -1,6 +1,7 @@
 package ibmi
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -54,11 +55,12 @@ func (jr *journalReader) compareInInventory(kind recovery.RangeKind, previous ob
 		}
 		// If the entry time fits several receivers, required.From is in an older one, to
 		// be safe. That is not a move back, so use the receiver that MQ named if it is
-		// later.
-		if max(required.From, segmentStart(inv.Segments, required.Name)) < previousStart {
+		// later. Likewise, a contradicted point is put before all receivers only to be safe.
+		name := cmp.Or(jr.contradicted[required.Source], required.Name)
+		if max(required.From, segmentStart(inv.Segments, name)) < previousStart {
 			jr.state.Reverted = true
 			jr.AddFinding(finding.RecoveryPointWentBack, "the %s point was in %s at %s and is now in %s (%s)",
-				kind, previous.Segment, previous.At.Format(time.RFC3339), required.Name, required.Source)
+				kind, previous.Segment, previous.At.Format(time.RFC3339), name, required.Source)
 			return
 		}
 	}
