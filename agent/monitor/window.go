@@ -153,7 +153,7 @@ func (w Window) describeUsable() string {
 		return fmt.Sprintf("mqhk cannot say which backups can be rolled forward (%s): %s.", keeper, w.Reason)
 	}
 	usable := fmt.Sprintf("Backups started after %s can be rolled forward", formatMinute(w.UsableSince))
-	if w.HoldsFrom.IsZero() || !w.LastBackup.IsZero() {
+	if w.HoldsFrom.IsZero() {
 		return fmt.Sprintf("%s (%s).", usable, keeper)
 	}
 	switch w.Break {
@@ -161,6 +161,9 @@ func (w Window) describeUsable() string {
 		usable += ", but no earlier ones, because the log was restored from a backup"
 	case recovery.StartFailed:
 		usable += ", but no earlier ones, because a start has failed for lack of log (AMQ7017)"
+	}
+	if !w.LastBackup.IsZero() { // it has no length that could be covered later
+		return usable + "."
 	}
 	return fmt.Sprintf("%s. The recovery window of %s will be fully covered from %s.", usable, length, formatMinute(w.HoldsFrom))
 }
@@ -188,7 +191,6 @@ func (e Evidence) PresentWindow(storeFailures []finding.Finding) *Window {
 	}
 	if e.isWindowOfBackup(t) {
 		w.LastBackup = e.Backup.Started
-		w.HoldsFrom = time.Time{}
 	}
 	return w
 }

@@ -95,8 +95,9 @@ func (s *Session) checkBackup(ctx context.Context, started time.Time, previous l
 	}
 	entry.KeepsMoreLog = entry.LastBackup().KeepsMoreLog(inventories, s.statedWindow(s.target))
 
-	since := recovery.UsableSince(inventories, started)
-	hasGap := slices.ContainsFunc(inventories, recovery.Inventory.HasGap)
+	window := entry.LastBackup().WindowIn(inventories)
+	since := window.UsableSince
+	hasLoss := window.Break != "" || slices.ContainsFunc(inventories, recovery.Inventory.HasGap)
 	// After a failover, this ledger lacks the recovery points, but the other host has kept the log.
 	followsOtherHost := previous.IsAdopted && !inventories[0].Backups.LastBackup.IsZero() && !previous.Backup.Started.After(started)
 	switch {
@@ -105,7 +106,7 @@ func (s *Session) checkBackup(ctx context.Context, started time.Time, previous l
 	case !since.After(started):
 		entry.IsConfirmed = true
 		return entry, "", nil
-	case !hasGap && (followsOtherHost || beginsWithFirstSegment(inventories)):
+	case !hasLoss && (followsOtherHost || beginsWithFirstSegment(inventories)):
 		return entry, "this ledger has no run from before the backup", nil
 	}
 	return entry, "", failedError(fmt.Errorf("its log is gone, or is older than the first run of mqhk: only backups started after %s are known to roll forward, "+

@@ -50,12 +50,10 @@ func (inv Inventory) WithLastBackup(b LastBackup) Inventory {
 	return inv
 }
 
-// UsableSince returns the time after which a backup must have been started to have its whole log, on the
-// system or in a store. It looks back no further than started. The result is zero if mqhk cannot tell.
-func UsableSince(inventories []Inventory, started time.Time) time.Time {
-	backup := LastBackup{Started: started}
-	now := inventories[0].Backups.Now
-	return WindowOf(inventories, RetentionRule{RecoveryWindow: backup.WindowAt(now), HasStore: true}).UsableSince
+// WindowIn returns the state of the window that begins with the backup. Log in a store counts.
+func (b LastBackup) WindowIn(inventories []Inventory) Window {
+	length := b.WindowAt(inventories[0].Backups.Now)
+	return WindowOf(inventories, RetentionRule{RecoveryWindow: length, HasStore: true})
 }
 
 // KeepsMoreLog reports whether the backup needs log that a stated window, and all else that binds, releases.
@@ -65,5 +63,8 @@ func (b LastBackup) KeepsMoreLog(inventories []Inventory, window time.Duration) 
 	})
 }
 
-// HasGap reports whether a listed segment can be read neither on the system nor in a store.
-func (inv Inventory) HasGap() bool { return newDecider(inv, RetentionRule{}).lastGap() >= 0 }
+// HasGap reports whether a listed segment can be read neither on the system nor in a store, or whether any
+// host has found such a segment.
+func (inv Inventory) HasGap() bool {
+	return !inv.Backups.Loss.Gap.IsZero() || newDecider(inv, RetentionRule{}).lastGap() >= 0
+}

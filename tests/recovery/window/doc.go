@@ -31,6 +31,8 @@
 // A site whose zone has daylight saving time lives through its beginning or its end.
 // TestClockChanges has hourly runs in both nights.
 //
+// In TestBackupsStop, the backup job reports its successes, and then stops for longer than the window.
+//
 // TestStaleHost has two hosts with one PostgreSQL ledger and different configurations.
 //
 // A site depends only on its number and MQHK_SEED. A failure prints its commands.

@@ -144,6 +144,7 @@
 // Half of the sites on Multiplatforms are multi-instance queue managers with a target for each
 // instance. They fail over before and after the fault, and the old host may be lost. The answers are
 // those of the active target. TestTruthOfFailovers plays such cases with lost, corrupt and restored log.
+// In TestTruthOfStoppedBackups, the fault comes when the last reported backup is older than the window.
 //
 // TestTruthOfUnseenFaults plays the faults that no command of MQ shows: a lost checkpoint file, a
 // failed recovery at the end of a very large error log, and lost tapes that were never catalogued.
