@@ -128,6 +128,13 @@ func (h *selftestHost) expectUnchanged() {
 	}
 }
 
+func TestSelftestSeesChangeOfOldExtent(t *testing.T) {
+	h := newSelftestHost(t)
+	h.only("1")
+	h.replace("rcrmqobj", `real/rcrmqobj "$@" || exit; set -- "$data/log/$2"/active/S*.LOG; printf x | dd of="$1" bs=1 seek=200000 conv=notrunc 2>/dev/null`)
+	h.expect(h.command("--yes"), 1, `^ok +conservative/extents-unchanged`, `^FAILED +conservative/old-extents-unchanged: S\d+.LOG changed`, `extent-changes`)
+}
+
 // The scripts add what IBM MQ has and the simulator lacks.
 func TestSelftestOnThisHost(t *testing.T) {
 	h := newSelftestHost(t)
@@ -135,7 +142,7 @@ func TestSelftestOnThisHost(t *testing.T) {
 	h.replace("endmqm", queue+`real/endmqm "$@" || exit; test -d $q || exit 0; mv $q/q file && rmdir $q && mv file $q`)
 	h.replace("strmqm", queue+`test -f $q && mv $q file && mkdir $q && mv file $q/q; exec real/strmqm "$@"`)
 	h.replace("rcdmqimg", `real/rcdmqimg "$@" || exit; ! echo 'DISPLAY QLOCAL(AMQ.*)' | real/runmqsc $2 >/dev/null || exit 135`)
-	h.expect(h.command("--yes"), 0, `images-temporary: .* exits with 135`, `^ok +circular/password`, `^56 ok, 0 failed, 1 skipped`)
+	h.expect(h.command("--yes"), 0, `images-temporary: .* exits with 135`, `^ok +circular/password`, `^58 ok, 0 failed, 1 skipped`)
 	h.expectUnchanged()
 
 	bundle, err := zip.OpenReader(h.dir + "/bundle.zip")
@@ -271,7 +278,7 @@ func TestSelftestInContainer(t *testing.T) {
 // expectRemote runs all scenarios at night, and otherwise only the one with a restore.
 func (h *selftestHost) expectRemote(cmd *exec.Cmd) {
 	if testrun.Nightly() {
-		h.expect(cmd, 0, `^56 ok, 0 failed, 1 skipped`)
+		h.expect(cmd, 0, `^58 ok, 0 failed, 1 skipped`)
 	} else {
 		h.only(fastStartupScenario)
 		h.expect(cmd, 1, `^ok +fast-startup/restart`, `, 3 failed`)

@@ -7,6 +7,8 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -81,14 +83,49 @@ func (t *test) checkExtentsUnchanged(ctx context.Context) (string, error) {
 	if len(t.completed) == 0 {
 		return "", skipf("the extents could not be read earlier")
 	}
+	return "images and a restart changed no completed extent", t.compareExtents(ctx, t.completed)
+}
+
+// compareExtents fails if an extent no longer has its version from readCompleted.
+func (t *test) compareExtents(ctx context.Context, versions map[string]string) error {
 	now, err := t.readCompleted(ctx)
-	for name, version := range t.completed {
-		if err == nil && now[name] != version {
+	if err != nil {
+		return err
+	}
+	for _, name := range slices.Sorted(maps.Keys(versions)) {
+		if now[name] != versions[name] {
 			t.report.note(variant.ExtentChanges)
-			err = fmt.Errorf("%s changed from %q to %q", name, version, now[name])
+			return fmt.Errorf("%s changed from %q to %q", name, versions[name], now[name])
 		}
 	}
-	return "images and a restart changed no completed extent", err
+	return nil
+}
+
+// readOldExtents reads the extents of which mqhk records checksums: those before the restart point.
+func (t *test) readOldExtents(ctx context.Context) (string, error) {
+	p, err := t.points(ctx)
+	if err != nil {
+		return "", err
+	}
+	versions, err := t.readCompleted(ctx)
+	if err != nil {
+		return "", err
+	}
+	maps.DeleteFunc(versions, func(name, _ string) bool { return name >= p.restart })
+	if len(versions) == 0 {
+		return "", skipf("no extent before RECLOG is left: %s", p)
+	}
+	t.old = versions
+	return "read the extents before RECLOG, " + p.restart, nil
+}
+
+// checkOldExtentsUnchanged follows the media recovery, which has read these extents, and a restart. The
+// checks of media images have then put more messages.
+func (t *test) checkOldExtentsUnchanged(ctx context.Context) (string, error) {
+	if len(t.old) == 0 {
+		return "", skipf("no extent before RECLOG was read earlier")
+	}
+	return "more work, images, a restart and a media recovery changed no extent before RECLOG", t.compareExtents(ctx, t.old)
 }
 
 func (t *test) checkStopped(ctx context.Context) (string, error) {

@@ -47,6 +47,7 @@ var scenarios = []scenario{
 		{"extents-unchanged", (*test).checkExtentsUnchanged, optional},
 		{"dry-run", (*test).dryRun, optional},
 		{"delete", (*test).deleteExtents, required},
+		{"old-extents", (*test).readOldExtents, optional},
 		{"damage", (*test).damage, required},
 		{"stopped", (*test).checkStopped, optional},
 		{"damage-reported", (*test).checkDamageReported, optional},
@@ -54,6 +55,7 @@ var scenarios = []scenario{
 		{"restart", (*test).restartAndCompare, optional},
 		{"images-unrecoverable", (*test).checkUnrecoverableQueue, optional},
 		{"images-temporary", (*test).checkTemporaryQueue, optional},
+		{"old-extents-unchanged", (*test).checkOldExtentsUnchanged, optional},
 		{"images-by-policy", (*test).applyImages, optional},
 	}},
 	{"fast-startup", "-ll", "keep-restart", []step{
@@ -112,6 +114,7 @@ type test struct {
 
 	dataDir   string
 	completed map[string]string // the versions of the extents that checkExtentFiles saw
+	old       map[string]string // the versions of those that readOldExtents saw before RECLOG
 	oldest    string            // the oldest extent that deleteExtents left
 
 	imagesRecorded time.Time // when the last media images were complete
