@@ -29,8 +29,7 @@ func (b LastBackup) WindowAt(now time.Time) time.Duration {
 	if b.IsZero() {
 		return 0
 	}
-	age := now.Sub(b.Started)
-	return max((age + time.Second - 1).Truncate(time.Second), time.Second)
+	return max(now.Sub(b.Started), time.Second)
 }
 
 // IsForLastBackup reports whether a window is no longer than the last good backup makes it anyway.
