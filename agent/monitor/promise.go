@@ -484,10 +484,8 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 	tasks := slices.DeleteFunc(slices.Clone(e.Tasks), func(t TaskEvidence) bool { return !canProve(t) })
 	t := slices.MaxFunc(tasks, func(a, b TaskEvidence) int { return a.At.Compare(b.At) })
 	switch {
-	case t.At.IsZero() && t.HasOtherRuns:
-		return unobservedf(t.At, "it has been checked only under other names of policy or task, whose settings may differ")
 	case t.At.IsZero():
-		return unobservedf(t.At, "no run has checked it yet")
+		return unobservedf(t.At, "%s", t.whyUnchecked())
 	case !e.isFresh(t.At, t.Expires):
 		return unobservedf(t.At, "the last run was at %s", FormatTime(t.At))
 	case t.Failed:
@@ -502,6 +500,14 @@ func (e Evidence) newestOf(canProve func(TaskEvidence) bool, judge func(TaskEvid
 		}
 	}
 	return judge(t)
+}
+
+// whyUnchecked says why a task without a run gives no evidence.
+func (t TaskEvidence) whyUnchecked() string {
+	if t.HasOtherRuns {
+		return "it has been checked only under another name of the policy or task"
+	}
+	return "no run has checked it yet"
 }
 
 // storeChange describes why the present configuration may be unable to read what a run read
