@@ -351,3 +351,27 @@ func TestSimultaneousTasks(t *testing.T) {
 		})
 	}
 }
+
+// A run that only has extents left to verify keeps no other task waiting, and learns when its own next run is due.
+func TestVerificationDelaysNoRun(t *testing.T) {
+	tasks := []Task{
+		nightlyTasks(t, "cron = \"0,30 2 * * *\"\ntimezone = \"UTC\"\nmode = \"apply\"")[0],
+		nightlyTasks(t, "cron = \"5 2 * * *\"\ntimezone = \"UTC\"\nmode = \"apply\"")[0],
+	}
+	tasks[1].Name = "other"
+	runner := &fakeRunner{duration: time.Minute}
+	verifyAfterwards := func(ctx context.Context, r ScheduledRun) (record.Record, error) {
+		rec, err := runner.run(ctx, r)
+		isAwaited := r.EndCleanUp()
+		for i := 0; i < 55 && !isAwaited(); i++ {
+			time.Sleep(50 * time.Second)
+		}
+		return rec, err
+	}
+	withLedger(t, runner, func(t *testing.T, db *ledger.Ledger) {
+		if err := serve(t, 12*time.Hour, &testAgent{Tasks: tasks, Ledger: db, Run: verifyAfterwards}); err != nil {
+			t.Error(err)
+		}
+		checkLines(t, runner.runs, "01T02:00:00 2000-01-01T02:00", "01T02:05:00 2000-01-01T02:05", "01T02:30:10 2000-01-01T02:30")
+	})
+}
