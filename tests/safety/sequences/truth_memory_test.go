@@ -102,6 +102,7 @@ func (s *truthSite) restoreAndCatchUp(isSeen bool) {
 	for range 4 {
 		s.system.writeLog(s)
 	}
+	s.must(s.do("control", "--", "rcdmqimg", "-m", s.name, "-t", "all", "*"))
 	s.backups = s.backups[len(s.backups)-1:] // the discarded one, which no answer may call usable
 }
 
