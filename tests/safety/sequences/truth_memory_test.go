@@ -12,7 +12,7 @@ import (
 
 // No command of MQ shows these faults when mqhk is asked. It must have read the extents, or have remembered them.
 // Unlike in TestTruth, no wrong answer is excused.
-func TestTruthOfUnseenFaults(t *testing.T) {
+func TestTruthOfRememberedFaults(t *testing.T) {
 	testrun.Integration(t)
 	t.Parallel()
 	faults := []struct {
@@ -39,7 +39,7 @@ func TestTruthOfUnseenFaults(t *testing.T) {
 			}
 			s := newTruthSite(t, root, setup, r)
 			s.counts = tally{}
-			s.replay = fmt.Sprintf("MQHK_SEED=%s MQHK_INTEGRATION=1 go test ./tests/safety/sequences -run UnseenFaults -truth-cases %d", os.Getenv("MQHK_SEED"), n)
+			s.replay = fmt.Sprintf("MQHK_SEED=%s MQHK_INTEGRATION=1 go test ./tests/safety/sequences -run RememberedFaults -truth-cases %d", os.Getenv("MQHK_SEED"), n)
 			f.play(s)
 			s.compare("after the fault", false, s.drawMode()...)
 			s.compare("one run later", false, "--apply")
