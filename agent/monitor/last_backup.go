@@ -5,8 +5,8 @@ import (
 	"slices"
 	"time"
 
+	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
-	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 )
@@ -116,8 +116,11 @@ func (e Evidence) keepsLogForBackups() bool {
 		return false
 	}
 	_, hasWindow := e.WindowTask()
-	return hasWindow || e.Watch.Platform != mq.ZOS || !e.Backup.Started.IsZero()
+	return hasWindow || e.hasLogDisk() || !e.Backup.Started.IsZero()
 }
+
+// hasLogDisk is false for archive logs, which expire by themselves, and for which "0s" is no recovery window.
+func (e Evidence) hasLogDisk() bool { return e.Watch.Disks.Of(disk.Log).Has(disk.Log) }
 
 // isWindowOfBackup reports whether the window of a task is only as long as it is because of the last good backup.
 func (e Evidence) isWindowOfBackup(t TaskEvidence) bool {
@@ -160,8 +163,8 @@ func (e Evidence) LateBackup() (finding.Finding, bool) {
 		return late(", and mqhk can no longer confirm that it has all its log").WithRemedy("%s", renew), e.Recoverability() != NotRecoverable
 	}
 	remedy := check + "The next good backup ends this warning. "
-	if e.Watch.Platform == mq.ZOS {
-		remedy += "Until then, archive logs still expire by ARCRETN, and leave the BSDS by MAXARCH. "
+	if !e.hasLogDisk() {
+		remedy += "Until then, archive logs on z/OS still expire by ARCRETN, and leave the BSDS by MAXARCH. "
 	}
 	f := late(", before the recovery window of %s; all log since then is kept", humanize.Duration(window))
 	f = f.WithRemedy("%sIf you no longer report backups, run `mqhk note end {target} %d`, which gives up the log of that backup.", remedy, last.Note)

@@ -90,8 +90,8 @@ func (s *Session) checkBackup(ctx context.Context, started time.Time, previous l
 		return entry, "", ctx.Err()
 	case isClassified && refusal.Kind == Invalid:
 		return entry, "", err
-	case err != nil: // the note can only keep more log
-		return entry, err.Error(), nil
+	case err != nil:
+		return entry, err.Error(), nil //nolint:nilerr // the note can only keep more log
 	}
 	entry.KeepsMoreLog = entry.LastBackup().KeepsMoreLog(inventories, s.statedWindow(s.target))
 
