@@ -15,6 +15,7 @@ type dialect struct {
 	getVersion  string
 	setVersion  string // a format with %d
 	hasTable    string // its parameter is the name
+	text        string // the type of a column that is compared byte by byte
 	// arrayElements is a table expression with a row for each element of the JSON array in its one
 	// parameter. The columns are key, the index, and value.
 	arrayElements string
@@ -26,6 +27,7 @@ var (
 		getVersion:    "PRAGMA user_version",
 		setVersion:    "PRAGMA user_version = %d",
 		hasTable:      "SELECT count(*) > 0 FROM sqlite_schema WHERE name = ?",
+		text:          "TEXT",
 		arrayElements: "json_each(?)",
 	}
 	postgresDialect = &dialect{
@@ -33,6 +35,7 @@ var (
 		getVersion:    "SELECT max(version_id) FROM " + postgres.VersionTable,
 		setVersion:    "UPDATE " + postgres.VersionTable + " SET version_id = %d",
 		hasTable:      "SELECT to_regclass(?) IS NOT NULL",
+		text:          `TEXT COLLATE "C"`,
 		arrayElements: "(SELECT ordinality - 1 AS key, value FROM json_array_elements_text(?) WITH ORDINALITY) AS elements",
 	}
 )

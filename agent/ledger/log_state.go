@@ -18,7 +18,8 @@ type logState struct {
 
 // Stamp tells the versions of one sidecar file apart, so that the restore of an older one shows.
 type Stamp struct {
-	// File is random. A file gets another if it is made anew, or if mqhk 0.6.0 has rewritten it.
+	// File is random. A file gets another if it is made anew, if its log begins a new timeline, or if
+	// mqhk 0.6.0 has rewritten it.
 	File string    `json:"file"`
 	At   time.Time `json:"at"` // increases with each write, whatever the clocks of the hosts show
 }

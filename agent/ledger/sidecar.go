@@ -133,7 +133,7 @@ func (s Sidecar) validate() error {
 		return errors.New("the lineage is invalid")
 	}
 	k := s.Loss.Unreadable
-	if k != (recovery.KnownSegment{}) && (!k.IsUnreadable() || k.DamagedAt != "" || k.HoldID != "" || k.IsMessage()) {
+	if k != (recovery.KnownSegment{}) && (!k.IsUnreadable() || k.DamagedAt != "" || k.HoldID != "" || k.IsMessage() || k.IsFile) {
 		return errors.New("the unreadable segment is invalid") // a damaged receiver would be deleted
 	}
 	gap := s.Loss.Gap
@@ -262,6 +262,9 @@ func (s *Sidecar) Observe(obs Observation) {
 	points := make(map[string]string)
 	for _, p := range obs.Points {
 		points[p.Kind.String()] = p.Segment
+	}
+	if obs.Lineage != "" && obs.Lineage != s.Lineage { // the file of the earlier timeline may return, as after a test
+		s.Stamp = Stamp{}
 	}
 	if obs.Lineage != "" && (obs.Lineage != s.Lineage || len(points) > 0 && !maps.Equal(points, s.Points)) {
 		s.Lineage = obs.Lineage

@@ -30,7 +30,7 @@ type extent struct {
 	bytes             int64
 	copySHA256        string // empty without a copy
 	isChanged         bool   // an earlier check has found that
-	isInOrder         bool   // it was not written after the next extent
+	isInOrder         bool   // it was not written after any later extent
 }
 
 // LogOf returns nil unless a snapshot shows the linear log of a running queue manager, without any doubt.
@@ -59,7 +59,7 @@ func LogOf(snap snapshot.Snapshot) *Log {
 	for _, k := range inv.Known {
 		changed[k.Segment] = changed[k.Segment] || k.IsChanged()
 	}
-	var next time.Time
+	var earliest time.Time // of the later extents
 	for _, s := range slices.Backward(inv.Segments) {
 		if !s.State.Readable() {
 			continue
@@ -68,10 +68,12 @@ func LogOf(snap snapshot.Snapshot) *Log {
 		if s.To < inv.Required[restart].From {
 			log.extents = append(log.extents, extent{
 				name: s.ID.Name, fingerprint: s.Fingerprint, bytes: s.Bytes,
-				copySHA256: copies[s.ID.Name], isChanged: changed[s.ID.Name], isInOrder: !modified.After(next),
+				copySHA256: copies[s.ID.Name], isChanged: changed[s.ID.Name], isInOrder: !modified.After(earliest),
 			})
 		}
-		next = modified
+		if earliest.IsZero() || modified.Before(earliest) {
+			earliest = modified
+		}
 	}
 	slices.Reverse(log.extents)
 	return log
