@@ -15,6 +15,7 @@ type ExtentChecksum struct {
 	Verified    time.Time `json:"verified"`
 	Fingerprint string    `json:"fingerprint"`
 	Incarnation string    `json:"incarnation"`
+	SidecarFile string    `json:"sidecar_file"` // see [Stamp.File]
 }
 
 // ExtentChecksums returns the checksums of a log by extent, given the targets that have that log.

@@ -24,6 +24,12 @@ type Stamp struct {
 	At   time.Time `json:"at"` // increases with each write, whatever the clocks of the hosts show
 }
 
+// maxOverlap is how far apart the stamps of two writes can be that overtake each other. Writes take no lock.
+const maxOverlap = 5 * time.Minute
+
+// IsOlderThan reports whether s is clearly from before the write at a time.
+func (s Stamp) IsOlderThan(written time.Time) bool { return written.Sub(s.At) > maxOverlap }
+
 // Next returns the stamp of the version that is written now.
 func (s Stamp) Next(now time.Time) Stamp {
 	if s.File == "" {
@@ -81,7 +87,7 @@ func (l *Ledger) Loss(ctx context.Context, targets ...string) (recovery.Loss, er
 // UpdateLoss changes the loss of a target's log. It writes nothing if that stays the same.
 func (l *Ledger) UpdateLoss(ctx context.Context, target string, update func(recovery.Loss) recovery.Loss) error {
 	stored, err := l.Loss(ctx, target)
-	if err != nil || update(stored) == stored {
+	if err != nil || update(stored).Equal(stored) {
 		return err
 	}
 	return l.update(ctx, "recording the lost log of "+target, func(w *writeTx) error {
@@ -96,6 +102,12 @@ func (l *Ledger) RecordStamp(ctx context.Context, target string, stamp Stamp) er
 	})
 }
 
+// WrittenFile returns the name in the stamp of the file that this ledger has last written for a target, or "".
+func (l *Ledger) WrittenFile(ctx context.Context, target string) (string, error) {
+	state, err := readLogState(ctx, l.state, target)
+	return state.Written.File, err
+}
+
 // WrittenAfter returns when this ledger has written a newer version of the file with the given stamp, for
 // any of the targets that have its log. It returns the zero time if it has not. l may be nil.
 func (l *Ledger) WrittenAfter(ctx context.Context, stamp Stamp, targets ...string) (time.Time, error) {
@@ -107,7 +119,7 @@ func (l *Ledger) WrittenAfter(ctx context.Context, stamp Stamp, targets ...strin
 		if err != nil {
 			return time.Time{}, err
 		}
-		if state.Written.File == stamp.File && state.Written.At.After(stamp.At) {
+		if state.Written.File == stamp.File && stamp.IsOlderThan(state.Written.At) {
 			return state.Written.At, nil
 		}
 	}

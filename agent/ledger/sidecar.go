@@ -129,20 +129,22 @@ func ParseSidecar(content []byte) (Sidecar, error) {
 }
 
 func (s Sidecar) validate() error {
-	if len(s.Lineage) > maxLineageBytes || !shell.Printable(s.Lineage) {
+	texts := slices.Concat(s.Runs, s.Ended, []string{s.Stamp.File, s.Loss.Gap.Segment})
+	lineages := []string{s.Lineage}
+	for _, p := range []recovery.BackupPoint{s.Loss.Gap.Point, s.Loss.Gap.Usable} {
+		texts = append(texts, p.Library, p.Segment, p.Position)
+		lineages = append(lineages, p.Lineage)
+	}
+	for _, k := range s.Loss.Unreadable {
+		if !k.IsUnreadable() || k.DamagedAt != "" || k.HoldID != "" || k.IsMessage() || k.IsFile {
+			return errors.New("an unreadable segment is invalid") // a damaged receiver would be deleted
+		}
+		texts = append(texts, k.Library, k.Segment, k.FailedAt, k.SHA256, k.ReadError)
+		lineages = append(lineages, k.Position)
+	}
+	if slices.ContainsFunc(lineages, func(lineage string) bool { return len(lineage) > maxLineageBytes || !shell.Printable(lineage) }) {
 		return errors.New("the lineage is invalid")
 	}
-	k := s.Loss.Unreadable
-	if k != (recovery.KnownSegment{}) && (!k.IsUnreadable() || k.DamagedAt != "" || k.HoldID != "" || k.IsMessage() || k.IsFile) {
-		return errors.New("the unreadable segment is invalid") // a damaged receiver would be deleted
-	}
-	gap := s.Loss.Gap
-	if places := k.Position + gap.Point.Lineage; len(places) > 2*maxLineageBytes || !shell.Printable(places) {
-		return errors.New("the lineage of the loss is invalid")
-	}
-	texts := slices.Concat(s.Runs, s.Ended, []string{
-		s.Stamp.File, gap.Segment, gap.Point.Library, gap.Point.Segment, gap.Point.Position, k.Library, k.Segment, k.FailedAt, k.SHA256, k.ReadError,
-	})
 	for _, h := range s.Holds {
 		if err := h.validate(); err != nil {
 			return fmt.Errorf("a hold is invalid: %w", err)

@@ -134,7 +134,7 @@ func (s AgentState) confirmStamp(ctx context.Context, target mq.Target, stamp le
 		return ledger.Stamp{}
 	}
 	again, err := operation.ReadSidecar(ctx, s.live, target.Manager)
-	if err != nil || !again.Stamp.At.Before(written) {
+	if err != nil || !again.Stamp.IsOlderThan(written) {
 		return ledger.Stamp{}
 	}
 	return again.Stamp

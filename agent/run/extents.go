@@ -15,6 +15,10 @@ import (
 const (
 	// maxVerifyTime limits the reading of extents in one run. At the default rate, it is enough for 350 GiB.
 	maxVerifyTime = time.Hour
+	// maxAlarmDelay takes its place if the run has a critical finding, which nobody learns of until the run ends.
+	maxAlarmDelay = 5 * time.Minute
+	// maxLeaseDelay is how long the reading may keep the leases of the run's tasks.
+	maxLeaseDelay = 5 * time.Second
 	// timeToFinish is what the reading leaves of a run's timeout, for its report and its last watch.
 	timeToFinish = 2 * time.Minute
 )
@@ -48,7 +52,13 @@ func (r *runner) verifyExtents(ctx context.Context, jobs []job, results []result
 			continue
 		}
 		isPlanned[res.job.target.Name] = true
-		v, err := r.extentChecker(res.job).Plan(ctx, res.extents, res.hadLease)
+		var suspects []string // they differ from their copies
+		for _, f := range res.record.Findings {
+			if f.Code == finding.SegmentDamaged {
+				suspects = append(suspects, f.Object)
+			}
+		}
+		v, err := r.extentChecker(res.job).Plan(ctx, res.extents, res.hadLease, suspects)
 		if err != nil {
 			r.Log.Warn("cannot verify the extents", "target", res.job.target.Name, "err", err)
 		} else if v != nil {
@@ -58,17 +68,17 @@ func (r *runner) verifyExtents(ctx context.Context, jobs []job, results []result
 	if len(due) == 0 {
 		return
 	}
-	for i, res := range results {
-		if res.released == nil {
-			results[i].released = r.releaseEarly(ctx, res.job, res.record)
-		}
-	}
 	isAwaited := func() bool { return false }
 	if r.EndCleanUp != nil {
 		isAwaited = r.EndCleanUp()
 	}
+	defer r.releaseSoon(ctx, results)()
 
 	limit := maxVerifyTime
+	isCritical := func(f finding.Finding) bool { return f.Severity == finding.Critical }
+	if slices.ContainsFunc(results, func(res result) bool { return slices.ContainsFunc(res.record.Findings, isCritical) }) {
+		limit = maxAlarmDelay
+	}
 	if deadline, ok := ctx.Deadline(); ok {
 		limit = min(limit, time.Until(deadline)-min(timeToFinish, time.Until(deadline)/2))
 	}
@@ -81,10 +91,46 @@ func (r *runner) verifyExtents(ctx context.Context, jobs []job, results []result
 				WithRemedy("Check that mqhk may read the extents, and run `mqhk target check {target}`. The next apply tries again.")
 			w.res.record.Findings = append(w.res.record.Findings, f.CompleteRemedy(j.target))
 		}
-		if w.HasNews {
+		if w.Left > 0 {
+			f := finding.ForTarget(j.target.Name, finding.CheckSkipped, "%s could not be read in this run, and the next apply goes on", j.target.Platform.CountSegments(w.Left))
+			w.res.record.Findings = append(w.res.record.Findings, f.About(finding.ExtentChecksums).WithRemedy("No action needed, unless every apply reports this; see docs/guides/load.md#checksums-of-extents."))
+		}
+		if w.Rewritten != "" {
+			f := finding.ForTarget(j.target.Name, finding.RecoveryPointWentBack, "MQ has written %s again since mqhk recorded its checksum: the log was restored from a backup", w.Rewritten)
+			w.res.record.Findings = append(w.res.record.Findings, f.NonBlocking().CompleteRemedy(j.target))
+		}
+		if len(w.Changed) > 0 || w.Rewritten != "" {
+			isExplained := func(f finding.Finding) bool {
+				return f.Code == finding.SegmentDamaged && slices.Contains(w.Changed, f.Object)
+			}
+			w.res.record.Findings = slices.DeleteFunc(slices.Clone(w.res.record.Findings), isExplained)
 			r.reportVerification(ctx, jobs[slices.IndexFunc(jobs, func(other job) bool { return other.position == j.position })], w.res)
 		}
 	})
+}
+
+// releaseSoon releases the leases of the jobs after maxLeaseDelay, so that an operator's apply need not wait for
+// a long reading. The caller must call the returned function before it uses the results' field released.
+func (r *runner) releaseSoon(ctx context.Context, results []result) (stop func()) {
+	ended := slices.Clone(results)
+	done := make(chan struct{})
+	timer := time.AfterFunc(maxLeaseDelay, func() {
+		defer close(done)
+		for i, res := range ended {
+			if res.released == nil {
+				ended[i].released = r.release(ctx, res.job, res.record)
+			}
+		}
+	})
+	return func() {
+		if timer.Stop() {
+			return
+		}
+		<-done
+		for i := range results {
+			results[i].released = ended[i].released
+		}
+	}
 }
 
 // reportVerification plans the job j once more, and takes from that plan what the changed extents mean for

@@ -341,7 +341,15 @@ func (j job) isUrgent() bool { return operation.TargetLease(j.target, j.task) ==
 // releaseEarly releases the lease of a job that has ended with rec, because its task may be due again
 // while this run works on others. It returns nil if the job keeps its lease. A scheduled run has no other task.
 func (r *runner) releaseEarly(ctx context.Context, j job, rec record.Target) *record.Released {
-	if j.lease == nil || r.Key != "" {
+	if r.Key != "" {
+		return nil
+	}
+	return r.release(ctx, j, rec)
+}
+
+// release is like releaseEarly, and also completes a scheduled run.
+func (r *runner) release(ctx context.Context, j job, rec record.Target) *record.Released {
+	if j.lease == nil {
 		return nil
 	}
 	seq, err := r.Ledger.LastSeq(ctx)

@@ -91,7 +91,7 @@ func (s *Session) checkBackup(ctx context.Context, started time.Time, previous l
 	case isClassified && refusal.Kind == Invalid:
 		return entry, "", err
 	case err != nil:
-		return entry, err.Error(), nil //nolint:nilerr // the note can only keep more log
+		return entry, err.Error(), nil //nolint:nilerr // the backup job must not fail for a lost connection
 	}
 	entry.KeepsMoreLog = entry.LastBackup().KeepsMoreLog(inventories, s.statedWindow(s.target))
 

@@ -186,7 +186,7 @@ func (o Observation) AddTo(h *recovery.BackupHistory) {
 	switch o.Kind {
 	case ReleasedKind:
 		h.ReleasedBefore = o.At
-	case restoredKind, startFailedKind, gapKind, gapUntilKind:
+	case restoredKind, startFailedKind, gapKind, gapUsableKind, gapUntilKind:
 		o.addToLoss(&h.Loss, point)
 	case ClockKind:
 		h.Now = o.At

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/mqhk/mqhk/core/finding"
 )
@@ -13,6 +14,21 @@ const changedExtentPage = "docs/guides/backups.md#if-an-extent-has-changed"
 // Such an extent gives no reason to delete anything. If a recovery needs it, it stays on the system.
 // Otherwise it is archived as it is, because most of it may still be of use, and its copy counts as a gap.
 func (k KnownSegment) IsChanged() bool { return k.SHA256 != "" && !k.IsOver }
+
+// changedMark is followed by the checksum of the good content. It ends the incarnation of a copy.
+const changedMark = "; changed="
+
+// MarkChanged returns the incarnation under which the changed extent k is archived. Every host then knows
+// that the copy is bad, and a later copy of the good extent does not collide with it.
+func (k KnownSegment) MarkChanged(incarnation string) string {
+	return incarnation + changedMark + k.SHA256
+}
+
+// HasChangedContent reports whether c was made of a changed extent; see [KnownSegment.MarkChanged].
+func (c Copy) HasChangedContent() bool {
+	_, good, isMarked := strings.Cut(c.Incarnation, changedMark)
+	return isMarked && good != c.SHA256
+}
 
 func (k KnownSegment) describeChange() string {
 	if k.ReadError != "" {
@@ -40,7 +56,7 @@ func (d *decider) checkChanged() {
 			continue
 		}
 		ranges, impact := d.describeImpact(i, func(kind RangeKind) bool { return kind != Hold })
-		f := finding.ForTarget(d.QueueManager, finding.SegmentDamaged, "%s is needed by %s, but %s: %s", k.Segment, ranges, k.describeChange(), impact).About(k.Segment)
+		f := finding.ForTarget(d.QueueManager, finding.SegmentDamaged, "%s is needed by %s, but %s: %s", k.Segment, ranges, k.describeChange(), impact)
 		if d.hasGoodCopy(k) {
 			d.findings = append(d.findings, f.WithRemedy("%s", d.replaceWithCopy(k)))
 			return

@@ -35,6 +35,7 @@ func NewGiveUp(inventories []Inventory, before time.Time, window time.Duration) 
 		if before.IsZero() && inv.CanRecordPoints() {
 			history.Past = history.all()
 		}
+		history.Past = newDecider(inv, RetentionRule{}).withUsablePoint(history.Past)
 		if last, ok := history.lastPointAt(giveUp.Before); ok {
 			point := history.Past[last]
 			point.Promised = false
@@ -172,9 +173,11 @@ func GiveUpAfterLoss(inventories []Inventory, window time.Duration) (time.Time, 
 		if _, isLost := inv.WindowLoss(window); !isLost {
 			continue
 		}
-		points := inv.Backups.all()
-		first := newDecider(inv, RetentionRule{}).firstUsablePoint(points)
-		if first == len(points) || first == len(inv.Backups.Past) && !inv.CanRecordPoints() {
+		d := newDecider(inv, RetentionRule{})
+		points := d.withUsablePoint(inv.Backups.all())
+		first := d.firstUsablePoint(points)
+		isPresent := first == len(points)-1 && inv.Backups.isPresentKnown()
+		if first == len(points) || isPresent && !inv.CanRecordPoints() {
 			return time.Time{}, false
 		}
 		before = later(before, points[first].At)

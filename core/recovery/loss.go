@@ -17,8 +17,19 @@ type Loss struct {
 	StartFailedAt time.Time `json:"start_failed_at,omitzero"`
 	// Gap and Unreadable end when their segment is good again, or when no backup needs it any more.
 	Gap Gap `json:"gap,omitzero"`
-	// Unreadable is the newest segment whose content is known to be bad.
-	Unreadable KnownSegment `json:"unreadable,omitzero"`
+	// Unreadable has the segments whose content is known to be bad, newest first.
+	Unreadable []KnownSegment `json:"unreadable,omitempty"`
+}
+
+// maxUnreadable limits [Loss.Unreadable], which is in a small file.
+const maxUnreadable = 50
+
+// IsZero reports whether nothing is known to be lost.
+func (l Loss) IsZero() bool { return l.Equal(Loss{}) }
+
+// Equal reports whether both say the same.
+func (l Loss) Equal(other Loss) bool {
+	return l.RestoredAt.Equal(other.RestoredAt) && l.StartFailedAt.Equal(other.StartFailedAt) && l.Gap == other.Gap && slices.Equal(l.Unreadable, other.Unreadable)
 }
 
 // Gap is the newest segment that a promised backup has lost.
@@ -27,6 +38,9 @@ type Gap struct {
 	// Point is that of the newest backups that need the segment, and Until is when the next point follows.
 	Point BackupPoint `json:"point"`
 	Until time.Time   `json:"until"`
+	// Usable is the oldest point after the gap, if there is one yet. With it, a host that has no run from that
+	// time can give up the lost backups, and only those.
+	Usable BackupPoint `json:"usable,omitzero"`
 }
 
 // IsZero reports whether there is no gap.
@@ -59,13 +73,12 @@ func (l Loss) Merge(other Loss, now time.Time) Loss {
 	}
 	l.RestoredAt = latest(l.RestoredAt, other.RestoredAt)
 	l.StartFailedAt = latest(l.StartFailedAt, other.StartFailedAt)
-	if other.Gap.Until.After(l.Gap.Until) {
+	if l.Gap.IsZero() || other.Gap.Point.At.After(l.Gap.Point.At) || other.Gap.Point.At.Equal(l.Gap.Point.At) && l.Gap.Usable.At.IsZero() {
 		l.Gap = other.Gap
 	}
 	l.Gap.Until = latest(l.Gap.Until, time.Time{})
-	if other.Unreadable.At.After(l.Unreadable.At) {
-		l.Unreadable = other.Unreadable
-	}
+	l.Unreadable = other.AddUnreadableTo(slices.Clip(l.Unreadable))
+	l.Unreadable = l.Unreadable[:min(len(l.Unreadable), maxUnreadable)]
 	return l
 }
 
@@ -77,13 +90,20 @@ func (l Loss) UpdatedBy(inv Inventory, window time.Duration) Loss {
 	if !inv.MayHideSegments() && inv.SegmentKind != LogDataSets { // the hosts of z/OS share their backup points
 		d := newDecider(inv, RetentionRule{RecoveryWindow: max(window, inv.Backups.Cutoff(inv.Backups.Longest).Window)})
 		seen.Gap = d.gapInWindow()
-		seen.Unreadable = d.newestUnreadable()
+		seen.Gap.Point = seen.Gap.Point.stored()
+		seen.Gap.Usable = seen.Gap.Usable.stored()
+		seen.Unreadable = d.listUnreadable()
 	}
 	if inv.CanRecordPoints() && !inv.MayHideSegments() {
 		l.Gap = Gap{}
-		l.Unreadable = KnownSegment{}
+		l.Unreadable = nil
 	}
 	return l.Merge(seen, inv.Backups.Now)
+}
+
+// stored returns the point as it is read back, so that an unchanged gap is not written again.
+func (p BackupPoint) stored() BackupPoint {
+	return BackupPoint{At: p.At.UTC(), Library: p.Library, Segment: p.Segment, Position: p.Position, Lineage: p.Lineage}
 }
 
 // firstAfterBreak returns the index of the first point whose backups are usable after the last break.
@@ -113,8 +133,28 @@ func (d *decider) gapInWindow() Gap {
 		if last >= 0 {
 			gap.Segment = d.Segments[last].ID.Name
 		}
+		gap.Usable = BackupPoint{}
+		if points := d.withUsablePoint(d.Backups.withoutGiveUps().all()); d.firstUsablePoint(points) < len(points) {
+			gap.Usable = points[d.firstUsablePoint(points)]
+		}
 	}
 	return gap
+}
+
+// withUsablePoint returns points with [Gap.Usable] of the known gap in its place, if that has its whole log.
+func (d *decider) withUsablePoint(points []BackupPoint) []BackupPoint {
+	usable := d.Backups.Loss.Gap.Usable
+	if usable.At.IsZero() || d.firstUsablePoint([]BackupPoint{usable}) > 0 {
+		return points
+	}
+	i := slices.IndexFunc(points, func(p BackupPoint) bool { return !p.At.Before(usable.At) })
+	switch {
+	case i < 0:
+		i = len(points)
+	case points[i].At.Sub(usable.At) < pointResolution: // it is the point of this ledger
+		return points
+	}
+	return slices.Insert(slices.Clone(points), i, usable)
 }
 
 // isStillOpen reports whether the backups of a known gap are inside the window, still lack log, and have
@@ -127,11 +167,12 @@ func (d *decider) isStillOpen(gap Gap) bool {
 	return gap.Until.After(history.Now.Add(-d.rule.RecoveryWindow)) && !isWhole(gap.Point) && !isGivenUp
 }
 
-// newestUnreadable returns the value of [Loss.Unreadable].
-func (d *decider) newestUnreadable() KnownSegment {
+// listUnreadable returns the value of [Loss.Unreadable].
+func (d *decider) listUnreadable() (list []KnownSegment) {
 	for i, s := range slices.Backward(d.Segments) {
 		if k, ok := d.unreadable[s.ID]; ok {
-			return k
+			list = append(list, k)
+			continue
 		}
 		if s.State != Damaged || !d.isGap(i) {
 			continue
@@ -139,23 +180,23 @@ func (d *decider) newestUnreadable() KnownSegment {
 		// Another host would delete a damaged receiver, but only reports one that could not be read.
 		for _, k := range d.Known {
 			if k.DamagedAt != "" && k.Segment == s.ID.Name {
-				return KnownSegment{At: k.At, Library: k.Library, Segment: k.Segment, FailedAt: k.DamagedAt}
+				list = append(list, KnownSegment{At: k.At, Library: k.Library, Segment: k.Segment, FailedAt: k.DamagedAt})
 			}
 		}
 	}
-	return KnownSegment{}
+	return list
 }
 
-// AddUnreadableTo returns the known segments of a ledger with the unreadable segment of the loss, unless
+// AddUnreadableTo appends the unreadable segments of the loss to the known segments of a ledger, unless
 // that ledger has its own knowledge of the fault.
 func (l Loss) AddUnreadableTo(known []KnownSegment) []KnownSegment {
-	isKnown := func(k KnownSegment) bool {
-		return k.IsSame(l.Unreadable) || k.DamagedAt != "" && k.Segment == l.Unreadable.Segment
+	for _, shared := range l.Unreadable {
+		isKnown := func(k KnownSegment) bool { return k.IsSame(shared) || k.DamagedAt != "" && k.Segment == shared.Segment }
+		if !slices.ContainsFunc(known, isKnown) {
+			known = append(known, shared)
+		}
 	}
-	if !l.Unreadable.IsUnreadable() || slices.ContainsFunc(known, isKnown) {
-		return known
-	}
-	return append(known, l.Unreadable)
+	return known
 }
 
 // LocateGap finds the point of the known gap with the function by which an observer locates all points.
@@ -170,4 +211,9 @@ func (h *BackupHistory) LocateGap(locate func([]BackupPoint) []BackupPoint) {
 		return
 	}
 	h.Loss.Gap.Point = located[0]
+	usable := h.Loss.Gap.Usable
+	h.Loss.Gap.Usable = BackupPoint{}
+	if located := locate([]BackupPoint{usable}); len(located) > 0 && !usable.At.IsZero() {
+		h.Loss.Gap.Usable = located[0]
+	}
 }

@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -113,7 +114,7 @@ func (d *decider) firstUsablePoint(points []BackupPoint) int {
 // oldest first. It leaves out those before a gap, which no recovery could cross.
 func (inv Inventory) StoredWindow() []Segment {
 	d := newDecider(inv, RetentionRule{})
-	clear(d.unreadable) // an operator must be able to try again
+	maps.DeleteFunc(d.unreadable, func(_ SegmentID, k KnownSegment) bool { return !k.IsChanged() }) // an operator must be able to try again
 	from := inv.Backups.NeededFrom()
 	var stored []Segment
 	for _, s := range inv.Segments[d.lastGap()+1:] {

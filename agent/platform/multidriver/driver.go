@@ -103,6 +103,7 @@ func (Driver) Observe(ctx context.Context, querier mq.Querier, target mq.Target,
 			return platform.SegmentInfo{}
 		}
 		info := extentInfo(e, state.Inventory.Incarnation)
+		info.Metadata.Incarnation = state.IncarnationOfCopy(e.Name)
 		if incarnation, ok := state.Damaged[e.Name]; ok {
 			// The stored copy of this extent is damaged. The incarnation, the text that
 			// identifies a log, is part of a copy's key in the store. Use the damaged

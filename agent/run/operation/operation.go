@@ -425,14 +425,22 @@ func (e Env) writeSidecar(ctx context.Context, target mq.Target, update func(*le
 	if err != nil {
 		return err
 	}
-	// On IBM i, restoring the data brings back an older file. The hold that precedes such
-	// a recovery saves the entries here, and lifting it writes them again.
-	e.AdoptSidecar(ctx, target, sidecar)
 	sameLog, err := e.SameLog(ctx, target.Name)
 	if err != nil {
 		return err
 	}
 	targets := append([]string{target.Name}, sameLog...)
+	newer, err := e.Ledger.WrittenAfter(ctx, sidecar.Stamp, targets...)
+	if err == nil && !newer.IsZero() { // another command may have written the file just now
+		sidecar, old, err = e.fetchSidecar(ctx, target)
+	}
+	if err != nil {
+		return err
+	}
+	showsRestore := sidecar.Stamp.IsOlderThan(newer)
+	// On IBM i, restoring the data brings back an older file. The hold that precedes such
+	// a recovery saves the entries here, and lifting it writes them again.
+	e.AdoptSidecar(ctx, target, sidecar)
 	loss, err := e.Ledger.Loss(ctx, targets...)
 	if err != nil {
 		return err
@@ -454,11 +462,7 @@ func (e Env) writeSidecar(ctx context.Context, target mq.Target, update func(*le
 		return err
 	}
 	// A file that shows a restore of the log keeps its stamp, until an apply has recorded that restore.
-	newer, err := e.Ledger.WrittenAfter(ctx, sidecar.Stamp, targets...)
-	if err != nil {
-		return err
-	}
-	isStamped := sidecar.Lineage != "" && newer.IsZero()
+	isStamped := sidecar.Lineage != "" && (!showsRestore || sidecar.Stamp == ledger.Stamp{})
 	if isStamped {
 		sidecar.Stamp = sidecar.Stamp.Next(now)
 	}

@@ -182,7 +182,7 @@ func restorableExtents(all []storedSegment, snap snapshot.Snapshot, arguments []
 
 // mergeCopies combines candidates, which all have the same name and one copy each, into
 // one storedSegment. If any candidates were selected by checksum, it takes those;
-// otherwise it takes those from the current log. It returns false if that leaves none, or
+// otherwise it takes the good ones from the current log. It returns false if that leaves none, or
 // if their contents differ.
 //
 // It compares incarnations with SameLog and not as strings, because an incarnation also
@@ -191,7 +191,7 @@ func mergeCopies(candidates []storedSegment, snap snapshot.Snapshot) (storedSegm
 	anyByChecksum := slices.ContainsFunc(candidates, func(seg storedSegment) bool { return seg.byChecksum })
 	var merged storedSegment
 	for _, seg := range candidates {
-		isChosen := seg.byChecksum || !anyByChecksum && snap.MayBeOfLog(seg.copies[0])
+		isChosen := seg.byChecksum || !anyByChecksum && snap.MayBeOfLog(seg.copies[0]) && !seg.copies[0].HasChangedContent()
 		switch {
 		case !isChosen:
 		case merged.copies == nil:

@@ -34,3 +34,20 @@ func (r *logReader) reviewChangedExtents() {
 func isCopyBeforeChange(c recovery.Copy, k recovery.KnownSegment) bool {
 	return k.IsChanged() && c.Segment.Name == k.Segment && c.SHA256 == k.SHA256
 }
+
+// IncarnationOfCopy returns the incarnation under which an extent is archived.
+func (f ExtentFacts) IncarnationOfCopy(name string) string {
+	for _, k := range f.Inventory.Known {
+		if k.IsChanged() && k.Segment == name {
+			return k.MarkChanged(f.Inventory.Incarnation)
+		}
+	}
+	return f.Inventory.Incarnation
+}
+
+// isBadCopy reports whether c was made of a changed extent, and must be ignored. It counts only while that
+// change is known, which makes it a gap anyway, so that the extent can leave the disk.
+func (r *logReader) isBadCopy(c recovery.Copy) bool {
+	isKnown := func(k recovery.KnownSegment) bool { return k.IsChanged() && k.Segment == c.Segment.Name }
+	return c.HasChangedContent() && !slices.ContainsFunc(r.Inventory.Known, isKnown)
+}

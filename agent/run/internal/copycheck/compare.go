@@ -29,6 +29,11 @@ func newExtentsOnDisk(snap snapshot.Snapshot) extentsOnDisk {
 				extents[c.Segment] = c.SHA256
 			}
 		}
+		for _, k := range inv.Known {
+			if k.IsChanged() { // the plan reports it
+				delete(extents, recovery.SegmentID{QueueManager: inv.QueueManager, Name: k.Segment})
+			}
+		}
 	}
 	return extents
 }

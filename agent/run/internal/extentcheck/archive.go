@@ -30,7 +30,7 @@ func (c Checker) Expected(ctx context.Context, log *Log) (*Expected, error) {
 	}
 	sums, err := c.Ledger.ExtentChecksums(ctx, c.targets()...)
 	for _, e := range log.extents {
-		if sum, ok := sums[e.name]; ok && log.owns(sum) && !e.isChanged && !log.mayBeRewritten(e, sum) {
+		if sum, ok := sums[e.name]; ok && log.owns(sum) && !e.isChanged && !c.mayBeRewritten(ctx, log, e, sum) {
 			expected.sums[e.name] = sum
 		}
 	}

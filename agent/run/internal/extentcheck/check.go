@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
@@ -61,6 +63,29 @@ func (c Checker) recordChange(ctx context.Context, log *Log, sum ledger.ExtentCh
 	return c.record(ctx, k)
 }
 
+// mayBeRewritten reports whether MQ itself may have written an extent since its checksum was taken. That
+// takes a restore of the log and a new start, after which MQ writes the extents in their order again.
+//
+// Most restores begin a new timeline, which has no checksums. This one was seen only by a dry run, or it has
+// taken the file beside the log away.
+func (c Checker) mayBeRewritten(ctx context.Context, log *Log, e extent, sum ledger.ExtentChecksum) bool {
+	if e.fingerprint == sum.Fingerprint || !e.isInOrder || log.comparer.SameStart(sum.Incarnation, log.incarnation) {
+		return false
+	}
+	if log.restoredAt.After(sum.Verified) {
+		return true
+	}
+	var sidecar ledger.Sidecar
+	err := c.Observe(ctx, c.Target, func(cache *querycache.Cache) (err error) {
+		sidecar, err = operation.ReadSidecar(ctx, cache.Source(), c.Target.ManagerName())
+		return err
+	})
+	return err == nil && sidecar.Stamp.File != sum.SidecarFile
+}
+
+// maxRecheckTime keeps a failing disk from delaying the plan.
+const maxRecheckTime = time.Minute
+
 // Recheck reads the changed extents again, so that the plan counts those that an operator has replaced. shared
 // is the loss in the file beside the log. It stops at the newest extent that is still bad, because no older one
 // decides what is usable.
@@ -78,6 +103,8 @@ func (c Checker) Recheck(ctx context.Context, shared recovery.Loss) error {
 		_, second, _ := mq.ParseExtent(b.Segment)
 		return mq.ExtentDistance(first, second)
 	})
+	ctx, cancel := context.WithTimeout(ctx, maxRecheckTime)
+	defer cancel()
 	reader, err := c.Gate.ExtentReader(ctx, c.Target)
 	if err != nil {
 		return err

@@ -21,6 +21,7 @@ type Log struct {
 	first       string   // the oldest extent that may return to the disk
 	incarnation string
 	lineage     string
+	restoredAt  time.Time // see [recovery.Loss]
 	comparer    platform.IncarnationComparer
 }
 
@@ -44,6 +45,7 @@ func LogOf(snap snapshot.Snapshot) *Log {
 		return nil
 	}
 	log := &Log{first: inv.Segments[0].ID.Name, incarnation: inv.Incarnation, lineage: snap.Lineage, comparer: snap.Incarnations}
+	log.restoredAt = inv.Backups.Loss.RestoredAt
 	for _, p := range inv.Backups.PromisedPoints() {
 		if mq.ExtentPrecedes(p.Segment, log.first) {
 			log.first = p.Segment
@@ -82,10 +84,4 @@ func LogOf(snap snapshot.Snapshot) *Log {
 // owns reports whether a checksum is that of an extent of this log which may still be needed.
 func (l *Log) owns(sum ledger.ExtentChecksum) bool {
 	return !mq.ExtentPrecedes(sum.Extent, l.first) && l.comparer.SameLog(sum.Incarnation, l.incarnation, sum.Extent) != recovery.Different
-}
-
-// mayBeRewritten reports whether MQ itself may have written an extent since its checksum was taken. That
-// takes a restore of the log, and so a new start, after which MQ writes the extents in their order again.
-func (l *Log) mayBeRewritten(e extent, sum ledger.ExtentChecksum) bool {
-	return e.fingerprint != sum.Fingerprint && e.isInOrder && !l.comparer.SameStart(sum.Incarnation, l.incarnation)
 }

@@ -21,21 +21,26 @@ const saveInterval = 10 * time.Second
 // Verification is the reading that is due for one log.
 type Verification struct {
 	Checker
-	log  *Log
-	now  time.Time
-	sums map[string]ledger.ExtentChecksum
-	due  []extent
+	log         *Log
+	now         time.Time
+	sums        map[string]ledger.ExtentChecksum
+	due         []extent
+	sidecarFile string
 
 	unsaved []ledger.ExtentChecksum
-	// HasNews is set once it has found a changed extent, or a log that was written again.
-	HasNews bool
+	// Changed names the extents that it has found changed.
+	Changed []string
+	// Left counts the extents that wait for the next run.
+	Left int
+	// Rewritten names an extent that shows a restore which no run had noticed.
+	Rewritten string
 }
 
 // Plan returns the reading that is due, or nil. It forgets the checksums of the extents that are gone.
 //
 // A dry run records no new checksums, because an operator waits for it. It reads only if no apply has
-// done so for a week, for example because of a change freeze.
-func (c Checker) Plan(ctx context.Context, log *Log, isApply bool) (*Verification, error) {
+// done so for a week, for example because of a change freeze. suspects names the extents that are due in any case.
+func (c Checker) Plan(ctx context.Context, log *Log, isApply bool, suspects []string) (*Verification, error) {
 	sums, err := c.Ledger.ExtentChecksums(ctx, c.targets()...)
 	if err != nil || len(sums) == 0 && (!isApply || len(log.extents) == 0) {
 		return nil, err
@@ -45,6 +50,10 @@ func (c Checker) Plan(ctx context.Context, log *Log, isApply bool) (*Verificatio
 		return nil, err
 	}
 	v := &Verification{Checker: c, log: log, now: now.UTC(), sums: sums}
+	v.sidecarFile, err = c.Ledger.WrittenFile(ctx, c.Target.Name)
+	if err != nil {
+		return nil, err
+	}
 	var gone []string
 	for name, sum := range sums {
 		if !log.owns(sum) {
@@ -52,7 +61,7 @@ func (c Checker) Plan(ctx context.Context, log *Log, isApply bool) (*Verificatio
 			delete(sums, name)
 		}
 	}
-	v.selectDue(isApply)
+	v.selectDue(isApply, suspects)
 	if err := c.Ledger.UpdateExtentChecksums(ctx, c.targets(), gone, v.unsaved); err != nil || len(v.due) == 0 {
 		return nil, err
 	}
@@ -61,7 +70,7 @@ func (c Checker) Plan(ctx context.Context, log *Log, isApply bool) (*Verificatio
 }
 
 // selectDue begins with the extents whose files have changed. The newest come next, because most backups need them.
-func (v *Verification) selectDue(isApply bool) {
+func (v *Verification) selectDue(isApply bool, suspects []string) {
 	var unknown, routine []extent
 	for _, e := range slices.Backward(v.log.extents) {
 		sum, hasSum := v.sums[e.name]
@@ -71,25 +80,29 @@ func (v *Verification) selectDue(isApply bool) {
 			v.remember(e, e.copySHA256)
 		case !hasSum:
 			unknown = append(unknown, e)
-		case e.fingerprint != sum.Fingerprint:
+		case e.fingerprint != sum.Fingerprint || slices.Contains(suspects, e.name):
 			v.due = append(v.due, e)
-		case e.copySHA256 == "": // the check of the copies reads the others
+		default:
 			routine = append(routine, e)
 		}
 	}
 	verified := func(e extent) time.Time { return v.sums[e.name].Verified }
 	isOverdue := func(e extent) bool { return v.now.Sub(verified(e)).Abs() >= cycle.MaxAge }
-	if isApply {
-		v.due = append(v.due, unknown...)
-	}
-	if isApply || slices.ContainsFunc(routine, isOverdue) {
-		v.due = append(v.due, cycle.Due(routine, verified, v.now)...)
+	hasOverdue := slices.ContainsFunc(routine, isOverdue)
+	share := cycle.Due(routine, verified, v.now)
+	switch {
+	case isApply && hasOverdue: // new log must not keep the old from ever being read
+		v.due = slices.Concat(v.due, share, unknown)
+	case isApply:
+		v.due = slices.Concat(v.due, unknown, share)
+	case hasOverdue:
+		v.due = append(v.due, share...)
 	}
 }
 
 func (v *Verification) remember(e extent, sha256 string) {
 	v.unsaved = append(v.unsaved, ledger.ExtentChecksum{
-		Extent: e.name, SHA256: sha256, Verified: v.now, Fingerprint: e.fingerprint, Incarnation: v.log.incarnation,
+		Extent: e.name, SHA256: sha256, Verified: v.now, Fingerprint: e.fingerprint, Incarnation: v.log.incarnation, SidecarFile: v.sidecarFile,
 	})
 }
 
@@ -127,6 +140,7 @@ func (v *Verification) readAll(ctx context.Context, mustStop func() bool) error 
 	for i, e := range v.due {
 		isRestoring := errors.As(v.Ledger.CheckUnclaimed(ctx, v.Target.Name, operation.RestoreTask), new(*ledger.LeaseHeldError))
 		if ctx.Err() != nil || isRestoring || mustStop() {
+			v.Left = len(v.due) - i
 			break
 		}
 		err := v.verify(ctx, reader, e)
@@ -163,23 +177,26 @@ func (v *Verification) verify(ctx context.Context, reader connect.ExtentReader, 
 	case errors.Is(err, connect.ErrFileChanged), err == nil && found.Fingerprint != e.fingerprint:
 		return nil // MQ has reused it, or another run has deleted it
 	case errors.Is(err, connect.ErrUnreadable) && hasSum:
-		v.HasNews = true
+		v.Changed = append(v.Changed, e.name)
 		return v.recordChange(ctx, v.log, sum, err)
 	case err != nil:
 		return fmt.Errorf("%s: %w", e.name, err)
 	case !hasSum || found.SHA256 == sum.SHA256:
 		v.remember(e, found.SHA256)
 		return nil
-	case v.log.mayBeRewritten(e, sum):
-		v.HasNews = true
+	case v.mayBeRewritten(ctx, v.log, e, sum):
 		v.remember(e, found.SHA256)
-		return v.recordRestore(ctx)
+		return v.recordRestore(ctx, e, sum)
 	}
-	v.HasNews = true
+	v.Changed = append(v.Changed, e.name)
 	return v.recordChange(ctx, v.log, sum, nil)
 }
 
-func (v *Verification) recordRestore(ctx context.Context) error {
+func (v *Verification) recordRestore(ctx context.Context, e extent, sum ledger.ExtentChecksum) error {
+	if v.log.restoredAt.After(sum.Verified) { // it is known
+		return nil
+	}
+	v.Rewritten = e.name
 	for _, name := range v.targets() {
 		err := v.Ledger.UpdateLoss(ctx, name, func(loss recovery.Loss) recovery.Loss { return loss.Merge(recovery.Loss{RestoredAt: v.now}, v.now) })
 		if err != nil {
