@@ -110,6 +110,12 @@ func (e Evidence) checkBackup() (isChecked, isUsable bool) {
 	return true, !t.ReportedWindow.UsableSince.After(roundUp(e.Backup.Started, time.Second))
 }
 
+// isBackupBeforeBreak reports whether any host has found a break in the log since the last good backup.
+func (e Evidence) isBackupBeforeBreak() bool {
+	t, ok := e.WindowTask()
+	return ok && t.ReportedWindow != nil && t.ReportedWindow.BreakAt.After(e.Backup.Started)
+}
+
 // keepsLogForBackups reports whether a recovery window, even of "0s", or a reported backup applies to the log.
 func (e Evidence) keepsLogForBackups() bool {
 	if e.Watch.Standby || e.IsCircular() || !slices.ContainsFunc(e.Tasks, managesLog) {
@@ -159,7 +165,7 @@ func (e Evidence) LateBackup() (finding.Finding, bool) {
 		return late(", which is in the future, so the whole log is kept").WithRemedy("Check the clocks of the hosts that run mqhk. %s", renew), true
 	case last.State == BackupGivenUp:
 		return late(", and has been given up").WithRemedy("%s", renew), window > 0
-	case last.State == BackupUnconfirmed && e.Backup.WasConfirmed: // a loss of log has its own alarm
+	case last.State == BackupUnconfirmed && (e.Backup.WasConfirmed || e.isBackupBeforeBreak()): // a loss of log has its own alarm
 		return late(", and mqhk can no longer confirm that it has all its log").WithRemedy("%s", renew), e.Recoverability() != NotRecoverable
 	}
 	remedy := check + "The next good backup ends this warning. "

@@ -21,7 +21,8 @@ type Window struct {
 	Reason      string    `json:"reason,omitempty"`   // why UsableSince is absent
 	Circular    bool      `json:"circular,omitempty"` // the log is circular, so the window does not apply
 	// Break is set if it is why no earlier backup is usable.
-	Break recovery.BreakCause `json:"break,omitempty"`
+	Break   recovery.BreakCause `json:"break,omitempty"`
+	BreakAt time.Time           `json:"break_at,omitzero"`
 	// Unverified is set if UsableSince is absent only because mqhk has no means to check all the log.
 	Unverified bool `json:"unverified,omitempty"`
 	// Promise is set if the policies now state a shorter window, but this one still binds.
@@ -69,6 +70,7 @@ func TaskWindow(plan record.Target) *Window {
 		w.Reason = ""
 		w.UsableSince = since
 		w.Break = recorded.Break
+		w.BreakAt, _ = time.Parse(time.RFC3339, recorded.BreakAt)     // usually absent
 		w.HoldsFrom, _ = time.Parse(time.RFC3339, recorded.HoldsFrom) // absent if it already holds
 	case plan.HasNoLog() && len(SkippedChecks(plan)) > 0:
 		w.Reason = "the connection does not show the log"
@@ -156,11 +158,8 @@ func (w Window) describeUsable() string {
 	if w.HoldsFrom.IsZero() {
 		return fmt.Sprintf("%s (%s).", usable, keeper)
 	}
-	switch w.Break {
-	case recovery.LogRestored:
-		usable += ", but no earlier ones, because the log was restored from a backup"
-	case recovery.StartFailed:
-		usable += ", but no earlier ones, because a start has failed for lack of log (AMQ7017)"
+	if w.Break != "" {
+		usable += ", but no earlier ones, because " + w.Break.Reason()
 	}
 	if !w.LastBackup.IsZero() { // it has no length that could be covered later
 		return usable + "."
@@ -229,7 +228,7 @@ func (e Evidence) windowOf(t TaskEvidence, storeFailures []finding.Finding) *Win
 	w := &Window{Seconds: int64(t.Window.Seconds()), UsableSince: roundUp(since, time.Second)}
 	if since.Add(t.Window).After(roundUp(e.Now, time.Second)) { // a run rounds up too
 		w.HoldsFrom = w.UsableSince.Add(t.Window)
-		w.Break = reported.Break
+		w.Break, w.BreakAt = reported.Break, reported.BreakAt
 	}
 	return w.confirmedBy(later)
 }

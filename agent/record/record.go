@@ -245,6 +245,8 @@ type Window struct {
 	HoldsFrom string `json:"holds_from,omitempty"`
 	// Break is present if it is why no earlier backup is usable: "log-restored" or "start-failed".
 	Break recovery.BreakCause `json:"break,omitempty"`
+	// BreakAt is when the start failed, or when a run found the restored log.
+	BreakAt string `json:"break_at,omitempty"`
 	// Promise is present if the policies now state a shorter window, but this one still binds.
 	Promise *Promise `json:"promise,omitempty"`
 	// LastBackup is the start of the last good backup, if that is older than any window. Seconds is then its age.

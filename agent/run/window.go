@@ -226,6 +226,7 @@ func (r *runner) windowRecord(ctx context.Context, j job, p proposal) *record.Wi
 		UsableSince: formatRoundedUp(w.UsableSince),
 		HoldsFrom:   formatRoundedUp(w.HoldsFrom),
 		Break:       w.Break,
+		BreakAt:     formatRoundedUp(w.BreakAt),
 		Promise:     r.promiseRecord(ctx, j, p),
 		LastBackup:  formatRoundedUp(p.cutoff.LastBackup.Started),
 	}

@@ -97,7 +97,7 @@ func (s *Session) checkBackup(ctx context.Context, started time.Time, previous l
 
 	window := entry.LastBackup().WindowIn(inventories)
 	since := window.UsableSince
-	hasLoss := window.Break != "" || slices.ContainsFunc(inventories, recovery.Inventory.HasGap)
+	hasGap := slices.ContainsFunc(inventories, recovery.Inventory.HasGap)
 	// After a failover, this ledger lacks the recovery points, but the other host has kept the log.
 	followsOtherHost := previous.IsAdopted && !inventories[0].Backups.LastBackup.IsZero() && !previous.Backup.Started.After(started)
 	switch {
@@ -106,7 +106,9 @@ func (s *Session) checkBackup(ctx context.Context, started time.Time, previous l
 	case !since.After(started):
 		entry.IsConfirmed = true
 		return entry, "", nil
-	case !hasLoss && (followsOtherHost || beginsWithFirstSegment(inventories)):
+	case window.BreakAt.After(started):
+		return entry, "", failedError(fmt.Errorf("it cannot be rolled forward, because %s after it was started; take a new backup", window.Break.Reason()))
+	case !hasGap && (followsOtherHost || beginsWithFirstSegment(inventories)):
 		return entry, "this ledger has no run from before the backup", nil
 	}
 	return entry, "", failedError(fmt.Errorf("its log is gone, or is older than the first run of mqhk: only backups started after %s are known to roll forward, "+

@@ -55,6 +55,14 @@ const (
 	StartFailed BreakCause = "start-failed"
 )
 
+// Reason returns the cause as a clause.
+func (c BreakCause) Reason() string {
+	if c == StartFailed {
+		return "a start has failed for lack of log (AMQ7017)"
+	}
+	return "the log was restored from a backup"
+}
+
 // lastBreak returns the time before which no backup is usable, and why. It is zero if there is none.
 func (l Loss) lastBreak() (time.Time, BreakCause) {
 	if l.StartFailedAt.After(l.RestoredAt) {

@@ -19,7 +19,8 @@ type Window struct {
 	// HoldsFrom is when UsableSince will be Length ago; zero if it already is.
 	HoldsFrom time.Time
 	// Break is set if that is why no earlier backup is usable.
-	Break BreakCause
+	Break   BreakCause
+	BreakAt time.Time
 }
 
 // WindowOf returns the state of a rule's recovery window: for a group, that of its worst member.
@@ -54,7 +55,7 @@ func (d *decider) window() Window {
 	}
 	first := max(d.Backups.cutoffAt(w.Length).first, d.firstUsablePoint(points))
 	if at, cause := d.Backups.Loss.lastBreak(); at.After(begin) && d.firstAfterBreak(points) >= first {
-		w.Break = cause
+		w.Break, w.BreakAt = cause, at
 	}
 	for _, p := range points[max(first, d.firstAfterBreak(points)):] {
 		if p.At.After(now) { // a clock was wrong
