@@ -22,6 +22,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/agent/ledger"
+	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/disk"
@@ -312,6 +313,7 @@ func scrapeAll(t *testing.T) string {
 		w.Disks = disk.List{disk.New(disk.Log, "/log", disk.Space{Size: 1000, Free: 250}, nil)}
 	}))
 	status := s.Status(t.Context())
+	status.Targets[0].LastBackup = &monitor.LastBackup{State: monitor.BackupReported, Started: started}
 	measurements := &status.Targets[0].Tasks[0].Measurements
 	measurements.Readings = append(measurements.Readings, fleet.Reading{
 		Metric:  sdk.Metric{Name: "script_value", Help: "Performance data.", Label: "label", OwnerLabel: "queue_manager"},

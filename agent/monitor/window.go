@@ -228,7 +228,8 @@ func (e Evidence) windowOf(t TaskEvidence, storeFailures []finding.Finding) *Win
 	w := &Window{Seconds: int64(t.Window.Seconds()), UsableSince: roundUp(since, time.Second)}
 	if since.Add(t.Window).After(roundUp(e.Now, time.Second)) { // a run rounds up too
 		w.HoldsFrom = w.UsableSince.Add(t.Window)
-		w.Break, w.BreakAt = reported.Break, reported.BreakAt
+		w.Break = reported.Break
+		w.BreakAt = reported.BreakAt
 	}
 	return w.confirmedBy(later)
 }

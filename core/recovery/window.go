@@ -55,7 +55,8 @@ func (d *decider) window() Window {
 	}
 	first := max(d.Backups.cutoffAt(w.Length).first, d.firstUsablePoint(points))
 	if at, cause := d.Backups.Loss.lastBreak(); at.After(begin) && d.firstAfterBreak(points) >= first {
-		w.Break, w.BreakAt = cause, at
+		w.Break = cause
+		w.BreakAt = at
 	}
 	for _, p := range points[max(first, d.firstAfterBreak(points)):] {
 		if p.At.After(now) { // a clock was wrong
