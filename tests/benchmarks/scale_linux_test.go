@@ -164,6 +164,7 @@ func BenchmarkDeleteThreeHundred(b *testing.B) {
 }
 
 // BenchmarkRestoreGiB compares a whole restore of 64 extents with zstd -d, sha256sum and sync.
+// "drill-ratio" is for a restore to another directory.
 func BenchmarkRestoreGiB(b *testing.B) {
 	s, count, vault := newBenchSite(b), testrun.Size(1, max(1, 64**benchPercent/100)), filepath.Join(b.TempDir(), "vault")
 	s.createForArchiving(count, directoryStore(vault))
@@ -173,12 +174,33 @@ func BenchmarkRestoreGiB(b *testing.B) {
 		s.run("sh", "-c", "mkdir out && sync -f .")
 		script := s.run("sh", "-c", `zstd -qd "$0"/QM1.qm/*.zst --output-dir-flat out && sha256sum out/* && sync out/* out`, vault)
 		s.run("sh", "-c", "rm -r out && sync -f .")
+		drill := s.mqhk("archive restore QM1 --needed --to out")
+		s.run("sh", "-c", "rm out/S*.LOG && rmdir out && sync -f .")
 		restore := s.mqhk("archive restore QM1 --needed")
 		s.requireExtents(count + 1)
 		for n := range count {
 			s.must(os.Remove(filepath.Join(s.ActiveDir(), mq.ExtentName(n))))
 		}
-		return compareTimes(restore, script)
+		metrics := compareTimes(restore, script)
+		metrics["drill-ratio"] = drill.wall / script.wall
+		return metrics
+	})
+}
+
+// BenchmarkVerifyGiB compares a whole apply that takes the checksums of 64 extents with sha256sum.
+// The store only lifts the limit on the rate.
+func BenchmarkVerifyGiB(b *testing.B) {
+	s, count := newBenchSite(b), testrun.Size(1, max(1, 64**benchPercent/100))
+	s.measure(func() map[string]float64 {
+		s.createForArchiving(count, directoryStore(filepath.Join(b.TempDir(), "vault"))+"\nrate = \"1024GiB\"")
+		s.run("sed", "-i", `s/"fast-startup"/"conservative"\nconfig { record_images = false }/`, "site.hcl")
+		s.run("sync", "-f", ".")
+		script := s.run("sh", "-c", `sha256sum "$0"/S*.LOG`, s.ActiveDir())
+		apply := s.mqhk("run --policy unlimited --apply")
+		// The apply must have read the oldest extent, which comes last.
+		s.run("sh", "-c", `printf x 1<>"$1" && "$0" run --policy unlimited --apply --config site.hcl --state state | grep -c segment-damaged`,
+			s.binary, filepath.Join(s.ActiveDir(), mq.ExtentName(0)))
+		return compareTimes(apply, script)
 	})
 }
 
