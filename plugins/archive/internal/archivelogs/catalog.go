@@ -15,8 +15,10 @@ import (
 func (p *planner) catalogFindings(log *archives.Log, needs needs, estimate bsdsLifetime) []finding.Finding {
 	found := p.uncataloguedFindings(log, needs, estimate)
 
+	windowFrom := p.windowFrom(log)
 	isUnchecked := func(d archives.DataSet) bool {
 		_, isReliedOn := needs.longestFor(d.Log)
+		isReliedOn = isReliedOn || recovery.Position(d.End.Value()) >= windowFrom
 		hasCheckedCopy := d.OtherCopy >= 0 && !log.Map.IsUncheckable(log.DataSets[d.OtherCopy].Log)
 		return (d.Needed || isReliedOn && d.Copy > 0) && log.Map.IsUncheckable(d.Log) && !hasCheckedCopy
 	}

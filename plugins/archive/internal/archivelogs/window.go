@@ -3,6 +3,7 @@ package archivelogs
 import (
 	"fmt"
 	"math"
+	"slices"
 	"strings"
 	"time"
 
@@ -80,6 +81,18 @@ func (p *planner) windowFindings() []finding.Finding {
 		f = f.WithEdit(finding.Set(recovery.SettingWindow, longest)).WithMeasurement(longest.Seconds(), finding.Seconds)
 	}
 	return []finding.Finding{f}
+}
+
+// windowFrom returns where the log of the oldest usable backup begins, or [recovery.AfterLog]. That is
+// the point of the last run before that backup, which has usually left the window.
+func (p *planner) windowFrom(log *archives.Log) recovery.Position {
+	window := recovery.WindowOf([]recovery.Inventory{log.Inventory}, p.request.Retention)
+	for _, point := range slices.Backward(log.Inventory.Backups.Past) {
+		if rba, err := bsds.ParseRBA(point.Position); err == nil && !point.At.After(window.UsableSince) {
+			return recovery.Position(rba.Value())
+		}
+	}
+	return recovery.AfterLog
 }
 
 // windowNeeds returns the needs of the usable backups in the window, so that the existing archive
