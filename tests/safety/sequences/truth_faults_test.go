@@ -47,9 +47,10 @@ func (s *truthSite) hasHiddenFault() bool {
 	return slices.ContainsFunc(hiddenFaults, s.hasFault) && !isReported
 }
 
-// isReportedCorrupt reports whether the segment with a number is corrupt, and a recovery has failed since.
+// isReportedCorrupt reports whether the segment with a number is corrupt, and a failed recovery or a checksum
+// has shown that. Neither says where in the segment, so it is lost as a whole.
 func (s *truthSite) isReportedCorrupt(segment int) bool {
-	return s.hasFailedRecovery && slices.ContainsFunc(s.injected, func(args []string) bool {
+	return (s.hasFailedRecovery || s.hasFailedChecksum) && slices.ContainsFunc(s.injected, func(args []string) bool {
 		return args[0] == flipByte && strings.HasSuffix(strings.TrimSuffix(args[1], ".LOG"), fmt.Sprintf("%06d", segment))
 	})
 }

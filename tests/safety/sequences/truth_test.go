@@ -169,10 +169,11 @@ type truthSite struct {
 	units              []string   // the numbers of the units of work that were opened
 	injected           [][]string // each fault with its arguments
 	hasFailedRecovery  bool       // the operator's own recovery has failed, even after a restore
-	hasRecordedRestore bool       // an apply has found that the log has gone back
-	wasSeenActive      bool       // a run has found the queue manager running since the last failover
-	isPassiveLost      bool       // the instance that is not active does not answer
-	wrong              []string   // the wrong answers
+	hasFailedChecksum  bool
+	hasRecordedRestore bool     // an apply has found that the log has gone back
+	wasSeenActive      bool     // a run has found the queue manager running since the last failover
+	isPassiveLost      bool     // the instance that is not active does not answer
+	wrong              []string // the wrong answers
 }
 
 type dataBackup struct {
@@ -377,6 +378,7 @@ func (s *truthSite) ask(flags ...string) answer {
 		if f.Code == "no-room-to-restore" && f.Object == "recovery window" {
 			s.needsLargerDisk = true
 		}
+		s.hasFailedChecksum = s.hasFailedChecksum || strings.Contains(f.Message, "since mqhk recorded its checksum")
 		s.trace = append(s.trace, fmt.Sprintf("#   %s %s: %.300q", f.Severity, f.Code, f.Message))
 	}
 	return a
