@@ -86,8 +86,10 @@ func (p *planner) windowFindings() []finding.Finding {
 // windowFrom returns where the log of the oldest usable backup begins, or [recovery.AfterLog]. That is
 // the point of the last run before that backup, which has usually left the window.
 func (p *planner) windowFrom(log *archives.Log) recovery.Position {
-	window := recovery.WindowOf([]recovery.Inventory{log.Inventory}, p.request.Retention)
-	for _, point := range slices.Backward(log.Inventory.Backups.Past) {
+	history, rule := log.Inventory.Backups, p.request.Retention
+	rule.RecoveryWindow = history.Cutoff(rule.RecoveryWindow).Window // a promise or the last good backup may extend it
+	window := recovery.WindowOf([]recovery.Inventory{log.Inventory}, rule)
+	for _, point := range slices.Backward(history.Past) {
 		if rba, err := bsds.ParseRBA(point.Position); err == nil && !point.At.After(window.UsableSince) {
 			return recovery.Position(rba.Value())
 		}
