@@ -24,10 +24,11 @@ type Stamp struct {
 	At   time.Time `json:"at"` // increases with each write, whatever the clocks of the hosts show
 }
 
-// maxOverlap is how far apart the stamps of two writes can be that overtake each other. Writes take no lock.
+// maxOverlap is the tolerance for comparing stamps. Writers take no lock, so a slow write can
+// replace a file that has a slightly newer stamp.
 const maxOverlap = 5 * time.Minute
 
-// IsOlderThan reports whether s is clearly from before the write at a time.
+// IsOlderThan reports whether s precedes written by more than maxOverlap.
 func (s Stamp) IsOlderThan(written time.Time) bool { return written.Sub(s.At) > maxOverlap }
 
 // Next returns the stamp of the version that is written now.

@@ -15,7 +15,8 @@ import (
 const (
 	// maxVerifyTime limits the reading of extents in one run. At the default rate, it is enough for 350 GiB.
 	maxVerifyTime = time.Hour
-	// maxAlarmDelay takes its place if the run has a critical finding, which nobody learns of until the run ends.
+	// maxAlarmDelay replaces maxVerifyTime if the run has a critical finding, because findings are sent
+	// only when the run ends.
 	maxAlarmDelay = 5 * time.Minute
 	// maxLeaseDelay is how long the reading may keep the leases of the run's tasks.
 	maxLeaseDelay = 5 * time.Second

@@ -21,7 +21,7 @@ type Loss struct {
 	Unreadable []KnownSegment `json:"unreadable,omitempty"`
 }
 
-// maxUnreadable limits [Loss.Unreadable], which is in a small file.
+// maxUnreadable limits the length of [Loss.Unreadable], so that mqhk.json stays small.
 const maxUnreadable = 50
 
 // IsZero reports whether nothing is known to be lost.
@@ -109,7 +109,7 @@ func (l Loss) UpdatedBy(inv Inventory, window time.Duration) Loss {
 	return l.Merge(seen, inv.Backups.Now)
 }
 
-// stored returns the point as it is read back, so that an unchanged gap is not written again.
+// stored returns p with only the fields that are persisted, so that it compares equal to its saved form.
 func (p BackupPoint) stored() BackupPoint {
 	return BackupPoint{At: p.At.UTC(), Library: p.Library, Segment: p.Segment, Position: p.Position, Lineage: p.Lineage}
 }
@@ -149,7 +149,8 @@ func (d *decider) gapInWindow() Gap {
 	return gap
 }
 
-// withUsablePoint returns points with [Gap.Usable] of the known gap in its place, if that has its whole log.
+// withUsablePoint inserts the recorded gap's [Gap.Usable] into points, which are sorted by time.
+// It returns points unchanged if log after that point is missing, or if points already has it.
 func (d *decider) withUsablePoint(points []BackupPoint) []BackupPoint {
 	usable := d.Backups.Loss.Gap.Usable
 	if usable.At.IsZero() || d.firstUsablePoint([]BackupPoint{usable}) > 0 {
@@ -175,7 +176,7 @@ func (d *decider) isStillOpen(gap Gap) bool {
 	return gap.Until.After(history.Now.Add(-d.rule.RecoveryWindow)) && !isWhole(gap.Point) && !isGivenUp
 }
 
-// listUnreadable returns the value of [Loss.Unreadable].
+// listUnreadable returns the segments whose content is known to be bad, newest first.
 func (d *decider) listUnreadable() (list []KnownSegment) {
 	for i, s := range slices.Backward(d.Segments) {
 		if k, ok := d.unreadable[s.ID]; ok {

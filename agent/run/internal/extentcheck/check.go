@@ -66,8 +66,8 @@ func (c Checker) recordChange(ctx context.Context, log *Log, sum ledger.ExtentCh
 // mayBeRewritten reports whether MQ itself may have written an extent since its checksum was taken. That
 // takes a restore of the log and a new start, after which MQ writes the extents in their order again.
 //
-// Most restores begin a new timeline, which has no checksums. This one was seen only by a dry run, or it has
-// taken the file beside the log away.
+// Most restores begin a new timeline, which has no checksums. Two kinds do not: a restore that only a dry
+// run has seen, and a restore that removed mqhk.json.
 func (c Checker) mayBeRewritten(ctx context.Context, log *Log, e extent, sum ledger.ExtentChecksum) bool {
 	if e.fingerprint == sum.Fingerprint || !e.isInOrder || log.comparer.SameStart(sum.Incarnation, log.incarnation) {
 		return false
