@@ -308,6 +308,23 @@ func TestRecoverabilityAndFindings(t *testing.T) {
 	})
 }
 
+func TestPagesSayWhichRecoveryNeedsRestore(t *testing.T) {
+	withSite(t, targetNames(1), func(s *site) {
+		r := result("QM00000")
+		inStore := record.Scenario{State: "restore-first"}
+		for _, step := range []struct{ restart, text, restoreFor string }{
+			{"immediate", "only a damaged object needs a restore", "media"},
+			{"restore-first", "a restart would fail without a restore", "restart"},
+		} {
+			r.ReadBack.Readiness = record.Readiness{Restart: record.Scenario{State: step.restart}, MediaRecovery: inStore, StartupDamage: inStore}
+			s.addRun(r)
+			s.expect("/", 200, step.text)
+			s.expect("/targets/QM00000", 200, step.text)
+			s.expect("/api/v1/fleet", 200, `"for": "`+step.restoreFor+`"`)
+		}
+	})
+}
+
 // A task that does not check recovery must not make the answer look newer.
 func TestRecoverableIsDatedByItsEvidence(t *testing.T) {
 	withSite(t, targetNames(1), func(s *site) {

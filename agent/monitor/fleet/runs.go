@@ -63,6 +63,9 @@ type Run struct {
 	recoverable     monitor.Recoverability
 	skippedChecks   []finding.Finding
 	stores          []record.Store
+
+	restoreFor      monitor.RestoreFor
+	knowsRestoreFor bool
 }
 
 // Compare returns -1 if r is older than other, +1 if it is newer, and 0 if they are the same.
@@ -108,6 +111,7 @@ func newRun(rec record.Record, t record.Target, finishSeq int64) *Run {
 	r.stores = t.Stores
 	r.needsRestore = t.NeedsRestore()
 	r.hasLog = t.Strategy != "" && !t.HasNoLog()
+	r.restoreFor, r.knowsRestoreFor = monitor.RestoreForOf(t)
 	lasting := monitor.WithoutOutages(t)
 	r.recoverable = monitor.CheckedRecoverability(lasting)
 	r.skippedChecks = monitor.SkippedChecks(t)

@@ -68,6 +68,7 @@ type Target struct {
 	Findings       []Finding              `json:"findings"`       // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
+	Restore        *Restore               `json:"restore,omitempty"`     // nil if no recovery needs a store
 	Window         *monitor.Window        `json:"window,omitempty"`      // nil without a recovery window
 	LastBackup     *monitor.LastBackup    `json:"last_backup,omitempty"` // nil if mqhk keeps no log for backups
 	IsCircular     bool                   `json:"-"`                     // see [monitor.Evidence.IsCircular]
@@ -291,6 +292,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: late})
 	}
 	t.assess(target, evidence)
+	t.Restore = f.neededRestore(t)
 	t.LastBackup = evidence.LastBackup()
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
 	t.IsCircular = evidence.IsCircular()

@@ -286,6 +286,7 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	if verbose {
 		writePromises(out, status.Targets)
 	}
+	writeRestores(out, status.Targets, verbose)
 	writeWindows(out, status.Targets, verbose)
 	writeLastBackups(out, status.Targets, verbose)
 	if verbose {
