@@ -57,6 +57,9 @@ func checkManagerName(name string, platform mq.Platform) string {
 // make "platform/name" ambiguous.
 func LabelFor(name string) string { return strings.ReplaceAll(name, "/", "-") }
 
+// IsLabel reports whether a queue_manager block can have this label beside its name.
+func IsLabel(label string) bool { return targetLabel.MatchString(label) }
+
 // IsManagerName reports whether a queue_manager block can have this name.
 func IsManagerName(name string, platform mq.Platform) bool {
 	return checkManagerName(name, platform) == ""

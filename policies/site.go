@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"net/url"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -35,20 +36,19 @@ type Connection struct {
 	At       Position
 }
 
-// SameSystem reports whether two connections have the same address. The user and the
-// credentials may differ. c may be nil.
-func (c *Connection) SameSystem(other *Connection) bool {
-	return c != nil && other != nil && c.Address() == other.Address()
-}
-
 // Address returns the settings that select a system and its queue managers.
 func (c *Connection) Address() string { return c.AddressWithData(c.text("data")) }
 
 // AddressWithData is like Address, with another value of the setting "data".
-func (c *Connection) AddressWithData(data string) string {
+func (c *Connection) AddressWithData(data string) string { return c.address(c.text("host"), data) }
+
+// AddressOnThisHost is like Address, for a local connection whose setting "host" names this machine.
+func (c *Connection) AddressOnThisHost() string { return c.address("", c.text("data")) }
+
+func (c *Connection) address(host, data string) string {
 	port, _ := c.Settings.Get("port").(int64)
 	prefix, _ := c.Settings.Get("prefix").([]string)
-	return fmt.Sprintln(c.Kind, c.path("estate"), c.path("path"), strings.ToLower(c.text("host")), cmp.Or(port, 22), c.text("jump_host"),
+	return fmt.Sprintln(c.Kind, c.path("estate"), c.path("path"), strings.ToLower(host), cmp.Or(port, 22), c.text("jump_host"),
 		prefix, filepath.Clean(cmp.Or(data, "/var/mqm")))
 }
 
@@ -58,6 +58,15 @@ func (c *Connection) RemoteHost() string {
 		return ""
 	}
 	return strings.ToLower(c.text("host"))
+}
+
+// URLHost returns the host in the setting "url", without its port, or "".
+func (c *Connection) URLHost() string {
+	u, err := url.Parse(c.text("url"))
+	if err != nil {
+		return ""
+	}
+	return strings.TrimSuffix(u.Host, ":"+u.Port())
 }
 
 // IsEstate reports whether c is a connection to the simulated estate in dir.

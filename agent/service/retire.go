@@ -90,6 +90,17 @@ func (s *Service) Retire(ctx context.Context, r RetireRequest) (RetireResult, er
 	return result, ClassifyLedgerError(err)
 }
 
+// RetiredTargets returns the names of the retired targets. Without a ledger, there are none.
+func (s *Service) RetiredTargets(ctx context.Context) ([]string, error) {
+	l, err := s.openLedgerReadOnly(ctx)
+	if err != nil || l == nil {
+		return nil, err
+	}
+	defer s.CloseLedger(l)
+	watches, err := l.RetiredWatches(ctx)
+	return slices.Sorted(maps.Keys(watches)), ClassifyLedgerError(err)
+}
+
 // hasScheduledPrune reports whether a policy prunes a store once the retired target has left the
 // configuration. It does so only as part of the prune of another target.
 func (s *Session) hasScheduledPrune(ctx context.Context, storeName, retired string) bool {

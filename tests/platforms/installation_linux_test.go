@@ -256,7 +256,7 @@ func (h *installedHost) discover(flags ...string) {
 		if h.secondary {
 			blocks = regexp.MustCompile(`(?m)^# (queue_manager|  |})`).ReplaceAllString(blocks, "$1")
 		}
-		h.write("mqhk.d/site.hcl", blocks)
+		h.write("mqhk.d/QM1.hcl", blocks)
 	}
 	h.write("mqhk.d/policy.hcl", "store \"vault\" {\nkind = \"directory\"\npath = \"../vault\"\nsame_filesystem = true\n}\n"+harness.WithoutImages("fast-startup"))
 }
@@ -333,8 +333,8 @@ func (h *installedHost) refusePasswords() {
 	h.write("password/mqhk.txt", mqPassword+"\nDELETE QLOCAL(ORDERS.IN)\n")
 	h.run(4, `has 2 lines; keep only the value of mq_password`, "plan", "--target", "QM1")
 
-	site := h.read(h.dir + "/mqhk.d/site.hcl")
-	h.write("mqhk.d/site.hcl", regexp.MustCompile(`mq_(user|password) .*`).ReplaceAllString(site, ""))
+	site := h.read(h.dir + "/mqhk.d/QM1.hcl")
+	h.write("mqhk.d/QM1.hcl", regexp.MustCompile(`mq_(user|password) .*`).ReplaceAllString(site, ""))
 	h.run(0, `CHCKLOCL is REQUIRED or REQDADM, set "mq_user" and "mq_password"`, "plan", "--target", "QM1", "--fail-on", "never")
 }
 

@@ -32,6 +32,9 @@ func Discover(ctx context.Context, t connect.HostTransport) (_ []platform.QueueM
 	if err != nil {
 		return nil, err
 	}
+	if relocated.dataRoot == "" {
+		relocated = s.followInstallation(ctx, relocated)
+	}
 	listed, err := s.listQueueManagers(ctx, relocated)
 	if err != nil {
 		return nil, err
@@ -46,6 +49,21 @@ func Discover(ctx context.Context, t connect.HostTransport) (_ []platform.QueueM
 		found = append(found, manager)
 	}
 	return found, ctx.Err()
+}
+
+// followInstallation makes the session use the data directory that dspmqver shows. That of an
+// installation without root, or behind a site's wrappers, is not the default one.
+func (s *session) followInstallation(ctx context.Context, r relocation) relocation {
+	ctx, cancel := context.WithTimeout(ctx, s.host.Timeout)
+	defer cancel()
+	found, err := FindInstallation(ctx, s.host)
+	if err != nil || found.DataPath == "" || strings.EqualFold(mq.CleanPath(found.DataPath), mq.CleanPath(s.dataRoot(r))) {
+		return r
+	}
+	r.dataRoot = found.DataPath
+	s.host.DataRoot = found.DataPath
+	s.cache.relocation.Store(&r)
+	return r
 }
 
 // remoteZone returns the time zone of another host, or "" if it is unknown. AIX sets it in

@@ -110,15 +110,15 @@ func TestInitWritesToPackage(t *testing.T) {
 	for _, flags := range []string{"", " --config " + h.dirs.Config + "/ --state " + h.dirs.State} {
 		h.must(os.RemoveAll(h.dirs.Config))
 		h.must(os.Mkdir(h.dirs.Config, 0o700))
-		h.expect(0, line+flags, filepath.Join(h.dirs.Config, "site.hcl"), "mqhk plan    ")
+		h.expect(0, line+flags, filepath.Join(h.dirs.Config, "QM1.hcl"), "mqhk plan    ")
 	}
-	h.expect(4, line, "already has a configuration")
+	h.expect(0, line, "already configured at "+h.dirs.Config)
 	if os.Geteuid() == 0 {
 		h.must(os.Chown(h.dirs.Config, 54321, -1))
 		h.expect(4, line, "sudo -u '#54321' mqhk")
-		h.must(os.Remove(filepath.Join(h.dirs.Config, "site.hcl")))
+		h.must(os.Remove(filepath.Join(h.dirs.Config, "QM1.hcl")))
 		h.must(os.Remove(filepath.Join(h.dirs.Config, "policy.hcl")))
-		h.expect(0, line, "mqhk.d/site.hcl", "the service does not read")
+		h.expect(0, line, "mqhk.d/QM1.hcl", "the service does not read")
 	}
 }
 

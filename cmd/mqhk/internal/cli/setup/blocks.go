@@ -1,7 +1,6 @@
 package setup
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -9,8 +8,9 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
+	"github.com/mqhk/mqhk/agent/connect/zosmf"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
-	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/collector"
 	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -64,24 +64,27 @@ func quoteList(list []string) string {
 	return "[" + strings.Join(quoted, ", ") + "]"
 }
 
+// header returns the first line of the target's block.
+func (t target) header() string {
+	if len(t.Members) > 0 {
+		return "sharing_group " + quote(t.Name) + " {"
+	}
+	return "queue_manager " + quote(t.label()) + " {"
+}
+
 // block returns the target's block with the connection that found it, after a comment that
 // describes it. Unless the target is enabled, the block is commented out.
-func (a *app) block(t target, c *policies.Connection, host string) string {
+func (a *app) block(t target, h host) string {
 	var text strings.Builder
 	set := func(name, value string) {
 		if value != `""` {
 			fmt.Fprintf(&text, "%s = %s\n", name, value)
 		}
 	}
+	text.WriteString(t.header() + "\n")
 	if len(t.Members) > 0 {
-		fmt.Fprintf(&text, "sharing_group %s {\n", quote(t.Name))
 		set("members", quoteList(t.Members))
-		set("backup_queue_manager", quote(t.BackupQueueManager))
-		if t.BackupQueueManager == "" {
-			fmt.Fprintf(&text, "# Choose the member that runs BACKUP CFSTRUCT:\n# backup_queue_manager = %s\n", quote(t.Members[0]))
-		}
 	} else {
-		fmt.Fprintf(&text, "queue_manager %s {\n", quote(cmp.Or(t.Label, t.Name)))
 		if t.Label != "" {
 			set("name", quote(t.Name))
 		}
@@ -89,10 +92,15 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 		set("library", quote(t.Library))
 	}
 	set("zone", quote(t.Zone))
+	c := h.block
 	if t.Zone == "" && c.Kind != "local" {
 		text.WriteString("# Set the system's time zone, which could not be determined:\n# zone = \"Area/City\"\n")
 	}
-	detected := map[string]string{"bin": t.Bin, "data": t.Data, "mqs_ini": t.MQSIni, "host": host}
+	if len(t.Members) > 0 {
+		fmt.Fprintf(&text, "\n# Choose the member that runs BACKUP CFSTRUCT. It should have no applications.\n# backup_queue_manager = %s\n\n",
+			quote(t.Members[len(t.Members)-1]))
+	}
+	detected := map[string]string{"bin": t.Bin, "data": t.Data, "mqs_ini": t.MQSIni, "host": h.localName}
 	fmt.Fprintf(&text, "connection %s {\n", quote(c.Kind))
 	for _, field := range a.Service().Checks().Connections[c.Kind].Fields {
 		if value := detected[field.Name]; value != "" {
@@ -103,7 +111,8 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 	}
 	text.WriteString("}\n")
 	if c.Kind == "mqweb" {
-		text.WriteString("# For archive logs and console messages, add connection \"zosmf\".\n")
+		text.WriteString("\n# With z/OSMF, mqhk also checks recoveries, and can delete archive logs. Enter your own names.\n")
+		text.WriteString(commentOut(zosmfBlock(t, c)) + "\n")
 	}
 	block := string(hclwrite.Format([]byte(text.String() + "}")))
 	switch skipped := comment(t.Name + " was skipped: " + t.Problem); {
@@ -111,17 +120,43 @@ func (a *app) block(t target, c *policies.Connection, host string) string {
 		return comment(t.Name+": "+t.Description()) + block + "\n"
 	case t.Configured || t.Platform == "" || !t.hasValidNames():
 		return skipped
+	case len(t.PolicyBlocks) > 0:
+		return skipped + comment(`To include it, give it a target block with mode = "plan" in that policy, and uncomment this block.`) + commentOut(block) + "\n"
 	default:
-		return skipped + "# To include it, uncomment this block.\n# " + strings.ReplaceAll(block, "\n", "\n# ") + "\n"
+		return skipped + "# To include it, uncomment this block.\n" + commentOut(block) + "\n"
 	}
+}
+
+// zosmfBlock returns a connection to z/OSMF on the host of an mqweb connection, with the same credentials.
+func zosmfBlock(t target, mqweb *policies.Connection) string {
+	lines := []string{`connection "zosmf" {`, "url = " + quote("https://"+mqweb.URLHost())}
+	for _, name := range []string{"user", "password", "ca_file", "cert_file", "key_file"} {
+		if value := expression(mqweb.Settings.Get(name)); value != `""` {
+			lines = append(lines, name+" = "+value)
+		}
+	}
+	members := t.Members
+	if len(members) == 0 {
+		members = []string{t.Name}
+	}
+	systems := make([]string, len(members))
+	for i, member := range members {
+		systems[i] = member + "=SYSA"
+	}
+	lines = append(lines,
+		"job_card = "+quote(zosmf.DefaultJobCard), "hlq = "+quote(collector.DefaultLibraries),
+		`bsds = ["MQ.*.BSDS01"]`, "member_systems = "+quoteList(systems), "}")
+	return string(hclwrite.Format([]byte(strings.Join(lines, "\n"))))
+}
+
+// commentOut puts a # before each line of text.
+func commentOut(text string) string {
+	lines := strings.Split(text, "\n")
+	for i, line := range lines {
+		lines[i] = strings.TrimSpace("# " + line)
+	}
+	return strings.Join(lines, "\n")
 }
 
 // comment returns text, which may come from another host, as one comment line.
 func comment(text string) string { return "# " + plaintext.EscapeUTF8(text) + "\n" }
-
-// hasValidNames reports whether a configuration can contain the names of the target and
-// its members.
-func (t target) hasValidNames() bool {
-	return policies.IsManagerName(t.Name, t.Platform) &&
-		!slices.ContainsFunc(t.Members, func(name string) bool { return !policies.IsManagerName(name, mq.ZOS) })
-}

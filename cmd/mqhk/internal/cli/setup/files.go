@@ -2,18 +2,15 @@ package setup
 
 import (
 	"cmp"
-	"embed"
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"os/user"
-	"path"
 	"path/filepath"
-	"runtime"
 	"slices"
 	"strings"
-	"text/template"
 
 	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/service"
@@ -21,74 +18,9 @@ import (
 	"github.com/mqhk/mqhk/internal/acl"
 )
 
-//go:embed *.hcl.tmpl
-var templateFiles embed.FS
-
-// siteData is the input of the templates for site.hcl.
-type siteData struct {
-	Targets       []target
-	Estate, State string // relative to the configuration directory, or absolute
-}
-
-// policyData is the data of policy.hcl.tmpl.
-type policyData struct {
-	Timezone    string
-	IsSimulated bool
-	FirstTarget string // the target that the commented block is for
-	StorePath   string
-}
-
-// simulatorStoreDir is the directory in a simulated estate for the policy's commented store.
-const simulatorStoreDir = "vault"
-
-func newPolicyData(site siteData, timezone string) policyData {
-	data := policyData{Timezone: timezone, IsSimulated: site.Estate != "", FirstTarget: "QM1", StorePath: "/backup/mqhk"}
-	switch {
-	case data.IsSimulated:
-		data.StorePath = path.Join(site.Estate, simulatorStoreDir)
-	case runtime.GOOS == "windows":
-		data.StorePath = "D:/backup/mqhk"
-	}
-	// A target whose log mqhk does not clean is a poor first one, but better than one that does not exist.
-	cleansLog := func(t target) bool { return t.Enabled && t.LogType == "linear" && t.LogManagement == "manual" }
-	i := slices.IndexFunc(site.Targets, cleansLog)
-	if i < 0 {
-		i = slices.IndexFunc(site.Targets, func(t target) bool { return t.Enabled })
-	}
-	if i >= 0 {
-		data.FirstTarget = site.Targets[i].Name
-	}
-	return data
-}
-
-// writeConfig writes site.hcl from the named template, and policy.hcl.
-func (a *app) writeConfig(r *result, created *createdPaths, siteTemplate string, site siteData) error {
-	templates, err := template.New("").Funcs(template.FuncMap{"quote": quote, "blocks": blocks}).ParseFS(templateFiles, "*")
-	if err != nil {
-		return err
-	}
-	if err := created.mkdirAll(a.ConfigDir()); err != nil {
-		return err
-	}
-	for _, file := range []struct {
-		name, template string
-		data           any
-	}{{"site.hcl", siteTemplate, site}, {"policy.hcl", "policy.hcl.tmpl", newPolicyData(site, r.Timezone)}} {
-		var text strings.Builder
-		if err := templates.ExecuteTemplate(&text, file.template, file.data); err != nil {
-			return err
-		}
-		path := filepath.Join(a.ConfigDir(), file.name)
-		if err := created.writeFile(path, text.String()); err != nil {
-			return fmt.Errorf("writing the configuration: %w", err)
-		}
-		r.Files = append(r.Files, path)
-	}
-	return nil
-}
-
-// checkUnconfigured returns an error if dir holds any part of a configuration.
-func checkUnconfigured(dir string) error {
+// checkConfigDir returns an error unless init may add files to dir. Simulated and real targets
+// never share a configuration, because each kind has its own ledger.
+func checkConfigDir(dir string, isForSimulator bool) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, fs.ErrPermission) {
 		return cliutil.Usagef("%v", withAccessAdvice(err, "--config"))
@@ -97,11 +29,39 @@ func checkUnconfigured(dir string) error {
 		return cliutil.Usagef("cannot write the configuration: %v; name another directory with --config", err)
 	}
 	for _, entry := range entries {
-		if strings.HasSuffix(entry.Name(), ".hcl") || entry.Name() == service.SimulatorStateDirName {
+		switch {
+		case isForSimulator && (strings.HasSuffix(entry.Name(), ".hcl") || entry.Name() == service.SimulatorStateDirName):
 			return cliutil.Usagef("%s already has a configuration (%s); edit it, or name a new directory with --config", dir, entry.Name())
+		case entry.Name() == service.SimulatorStateDirName:
+			return cliutil.Usagef("%s already has a configuration for the simulator; name a new directory with --config", dir)
 		}
 	}
 	return nil
+}
+
+// numberedFile returns dir/stem.hcl if n is 1, and otherwise a name such as dir/stem_2.hcl.
+func numberedFile(dir, stem string, n int) string {
+	if n > 1 {
+		stem = fmt.Sprintf("%s_%d", stem, n)
+	}
+	return filepath.Join(dir, stem+".hcl")
+}
+
+// existingFiles yields the numbered files of a stem, up to the first that does not exist.
+func existingFiles(dir, stem string) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		for n := 1; ; n++ {
+			path := numberedFile(dir, stem, n)
+			if _, err := os.Lstat(path); err != nil || !yield(path) {
+				return
+			}
+		}
+	}
+}
+
+// unusedFile returns the first numbered file of a stem that does not exist.
+func unusedFile(dir, stem string) string {
+	return numberedFile(dir, stem, len(slices.Collect(existingFiles(dir, stem)))+1)
 }
 
 // withAccessAdvice adds what to do if err says that access is denied. The usual cause is

@@ -25,7 +25,7 @@ func TestDeniedAccessHasAdvice(t *testing.T) {
 	}
 	var created createdPaths
 	path := filepath.Join(dir, "mqhk.d")
-	for i, err := range []error{checkUnconfigured(path), created.mkdirAll(path), created.mkdirTree(path), created.writeFile(path, "")} {
+	for i, err := range []error{checkConfigDir(path, false), created.mkdirAll(path), created.mkdirTree(path), created.writeFile(path, "")} {
 		if err == nil || !strings.Contains(err.Error(), "permission denied") || !strings.Contains(err.Error(), "Change to such a directory") {
 			t.Errorf("step %d: got %v, want advice", i, err)
 		}
