@@ -107,9 +107,9 @@ func (r *runner) optInFindings(j job, checked guard.Result) []finding.Finding {
 		return nil
 	}
 	count := j.target.Platform.CountSegments(sdk.CountSingles(checked.Withheld))
-	format := "an apply skips the statements for %s, because task %s does not allow %s; see docs/platforms/zos.md#delete-archive-logs"
+	format := "an apply skips the statements for %s, because task %s does not allow %s; see docs/reference/zos.md#delete-archive-logs"
 	if r.isApply() {
-		format = "the statements for %s were not run, because task %s does not allow %s; see docs/platforms/zos.md#delete-archive-logs"
+		format = "the statements for %s were not run, because task %s does not allow %s; see docs/reference/zos.md#delete-archive-logs"
 	}
 	missing := checked.Missing.Strings()
 	f := finding.ForTarget(j.target.Name, finding.OptInRequired, format, count, j.name(), humanize.List(missing))

@@ -234,7 +234,7 @@ func (g Group) omissions() []string {
 	sentences := []string{"D XCF,STR: no standard program prints a console display. Plans do not require it."}
 	if g.Repository == "" {
 		sentences = append(sentences, "the Db2 table CSQ.ADMIN_B_STRBACKUP: without it a plan cannot "+
-			"confirm that RECOVER CFSTRUCT would work. See docs/platforms/zos.md.")
+			"confirm that RECOVER CFSTRUCT would work. See docs/reference/zos.md.")
 	}
 	if len(g.Members) == 0 {
 		sentences = append(sentences, "data that requires member, structure and data set names: mqhk collector "+

@@ -155,11 +155,11 @@ func pageFor(code Code, platform mq.Platform) string {
 	case DiskFilling, LogFull, SpaceGoalNotMet:
 		page = byPlatform{"disk-full.md#ibm-i", "disk-full.md", "disk-full.md#the-active-logs-are-full"}
 	case MediaPointNotMoving, ImagesNotRecorded, NoRoomToRestore:
-		page = byPlatform{"platforms/ibmi.md#record-media-images", "platforms/multiplatforms.md#record-media-images", ""}
+		page = byPlatform{"reference/ibmi.md#record-media-images", "platforms/multiplatforms.md#record-media-images", ""}
 	case RecoveryPointMissing, RecoveryPointInvalid:
-		page = byPlatform{"platforms/ibmi.md#check-the-recovery-points-by-hand", "platforms/multiplatforms.md#make-a-plan-and-check-it-by-hand", ""}
+		page = byPlatform{"reference/ibmi.md#check-the-recovery-points-by-hand", "platforms/multiplatforms.md#make-a-plan-and-check-it-by-hand", ""}
 	case NotSaved:
-		page = byPlatform{"platforms/ibmi.md#save-the-receivers", "platforms/multiplatforms.md#archive-to-a-store", ""}
+		page = byPlatform{"reference/ibmi.md#save-the-receivers", "platforms/multiplatforms.md#archive-to-a-store", ""}
 	case StoreUnreadable:
 		page = everywhere("guides/stores.md#if-a-store-cannot-be-read")
 	case StoreUnusable, StoreSameFilesystem:
@@ -177,13 +177,13 @@ func pageFor(code Code, platform mq.Platform) string {
 	case BackupIncomplete:
 		page = everywhere("guides/configbackup.md")
 	case MemberMismatch:
-		page.zos = "platforms/zos.md#configure-the-group"
+		page.zos = "reference/zos.md#add-a-member"
 	case DataSetFull, ExpansionFailed:
 		page.zos = "disk-full.md#a-shared-message-data-set-is-full"
 	case DataSetCapacityLow, DataSetExpanded, DataSetUnavailable, BuffersMisconfigured:
-		page.zos = "platforms/zos.md#monitor-shared-message-data-sets"
+		page.zos = "reference/zos.md#monitor-shared-message-data-sets"
 	case RecoverWouldFail, RecoverabilityUnknown, BackupLate, BackupFailed, BackupBlocked, BackupMayNotFit, NoBackupMember, FallbackMemberUsed:
-		page.zos = "platforms/zos.md#back-up-cf-structures"
+		page.zos = "reference/zos.md#back-up-cf-structures"
 	case RecoverySetIncomplete:
 		page.zos = "platforms/alternative-site.md"
 	}

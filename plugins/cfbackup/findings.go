@@ -65,7 +65,7 @@ func (pl *planner) usageFindings(s zos.Structure) []finding.Finding {
 		return nil
 	}
 	return []finding.Finding{pl.newFinding(finding.StructureError, s.Name, "it is %d%% full; at 100%%, puts fail with reason 2192", percent).
-		WithUsage(float64(percent)).WithRemedy("Drain its queues, or enlarge it (SETXCF START,ALTER). See docs/platforms/zos.md#size-structures-and-data-sets.")}
+		WithUsage(float64(percent)).WithRemedy("Drain its queues, or enlarge it (SETXCF START,ALTER). See docs/reference/zos.md#size-structures-and-data-sets.")}
 }
 
 // describeFailure says which part of a structure has failed, or returns "".

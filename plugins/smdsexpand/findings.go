@@ -141,7 +141,7 @@ func (d *dataSet) growthRemedy() string {
 
 func (d *dataSet) reallocateRemedy() string {
 	return fmt.Sprintf("Copy it to a larger data set: issue RESET SMDS(%s) CFSTRUCT(%s) ACCESS(DISABLED), allocate, REPRO and rename, "+
-		"then enable access. If it can grow further than the catalog shows, see docs/platforms/zos.md#monitor-shared-message-data-sets.", d.Owner, d.Structure)
+		"then enable access. If it can grow further than the catalog shows, see docs/reference/zos.md#monitor-shared-message-data-sets.", d.Owner, d.Structure)
 }
 
 func (d *dataSet) checkBuffers() {

@@ -39,22 +39,6 @@ func newCronSite(t *testing.T) *cronSite {
 	return s
 }
 
-// uncomment removes the "#" from the lines of the policy that a block of the page shows.
-func (s *cronSite) uncomment(block string) {
-	s.t.Helper()
-	lines := strings.Split(s.run("cat "+policyFile), "\n")
-	at := 0
-	for want := range strings.SplitSeq(strings.TrimSuffix(block, "\n"), "\n") {
-		i := slices.IndexFunc(lines[at:], func(line string) bool { return strings.Replace(line, "# ", "", 1) == want })
-		if i < 0 {
-			s.t.Fatalf("the policy of mqhk init lacks the page's line %q", want)
-		}
-		lines[at+i] = want
-		at += i + 1
-	}
-	s.writeStepFile(policyFile, strings.Join(lines, "\n"))
-}
-
 // extents lists the files of a log.
 func (s *cronSite) extents(manager string) []string {
 	s.t.Helper()
@@ -140,12 +124,12 @@ func TestGoingLivePageWithStore(t *testing.T) {
 	s.beginBesideScript()
 
 	s.run("mkdir -m 700 vault")
-	s.uncomment(store)
+	s.uncomment(policyFile, store)
 	s.editFile(policyFile, "/backup/mqhk", "../vault")
 	s.run("mqhk run --fail-on warning")
 
 	s.inScript = []string{"QM2"}
-	s.uncomment(target)
+	s.uncomment(policyFile, target)
 	s.run("mqhk run")
 	s.match(monitorCommand, `\nQM1 +ok +apply .* 2026-01-.*\nQM2 +ok +plan `)
 	s.wantNight("QM1")
@@ -172,7 +156,7 @@ func TestGoingLivePageWithoutStore(t *testing.T) {
 	s.beginBesideScript()
 
 	s.inScript = []string{"QM2"}
-	s.uncomment(s.hclBlocks()[1])
+	s.uncomment(policyFile, s.hclBlocks()[1])
 	s.editFile(policyFile, `    recovery_window = "16d"`, `    recovery_window = "4d"`)
 	for range 3 {
 		s.wantNight()

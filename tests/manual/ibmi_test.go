@@ -32,9 +32,9 @@ func (r *pageRunner) writeOrders(name string) string {
 }
 
 // The example transcript stands in for the output of the collector script.
-func TestIBMiPage(t *testing.T) {
+func TestIBMiReferencePage(t *testing.T) {
 	testrun.Integration(t)
-	runner := newPageRunner(t, "platforms/ibmi.md")
+	runner := newPageRunner(t, "reference/ibmi.md")
 	runner.writeOrders("orders.mqt")
 	runner.runAll(4 /* minCommands */)
 	script, err := os.ReadFile(filepath.Join(runner.dir, "delete.cl"))

@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -112,4 +113,20 @@ func (r *pageRunner) run(line string) string {
 		r.t.Fatalf("%sexit %d (%v), the page says %d:\n%s", line, got, err, wantStatus, out)
 	}
 	return string(out)
+}
+
+// uncomment removes the "#" from the lines of a file that a block of the page shows.
+func (r *pageRunner) uncomment(file, block string) {
+	r.t.Helper()
+	lines := strings.Split(r.run("cat "+file), "\n")
+	at := 0
+	for want := range strings.SplitSeq(strings.TrimSuffix(block, "\n"), "\n") {
+		i := slices.IndexFunc(lines[at:], func(line string) bool { return strings.Replace(line, "# ", "", 1) == want })
+		if i < 0 {
+			r.t.Fatalf("%s of mqhk init lacks the page's line %q", file, want)
+		}
+		lines[at+i] = want
+		at += i + 1
+	}
+	r.writeStepFile(file, strings.Join(lines, "\n"))
 }

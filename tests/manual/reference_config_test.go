@@ -55,7 +55,7 @@ var allowedActions = [][2]string{
 	{policies.AllowDelete, "delete a segment, if the deletion guard agrees. On z/OS the statements are only printed."},
 	{policies.AllowArchive, "copy a segment to the store. On z/OS the migration commands are only printed."},
 	{policies.AllowDeleteArchiveLogs, "delete z/OS archive logs, and their copies of the BSDS."},
-	{policies.AllowDeleteUnlistedArchiveLogs, "with `delete-archive-logs`, also delete [logs that the BSDS no longer lists](../platforms/zos.md#logs-that-the-bsds-no-longer-lists)."},
+	{policies.AllowDeleteUnlistedArchiveLogs, "with `delete-archive-logs`, also delete [logs that the BSDS no longer lists](../reference/zos.md#logs-that-the-bsds-no-longer-lists)."},
 	{policies.AllowMigrateArchiveLogs, "migrate z/OS archive logs with DFSMShsm."},
 	{policies.AllowMarkArchived, "tell the queue manager that an extent is archived."},
 	{policies.AllowCommand + ":BACKUP CFSTRUCT", "run the named command, with any parameters."},

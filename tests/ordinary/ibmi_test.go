@@ -228,7 +228,7 @@ func (s *ibmiSite) site() site {
 	behind := len(s.receivers) - 1 - s.holder(s.media)
 	result.description = fmt.Sprintf("%s, %s: %d receivers, one in %s; images %d receivers and %s ago; ASP %d%% full; remote journals %v; waits for saves: %t",
 		s.now, s.language.name, len(s.receivers), s.interval, behind, s.now.Sub(s.media), s.usedPercent, s.remotes, s.waitsForSave)
-	if s.waitsForSave { // docs/platforms/ibmi.md, "Save the receivers"
+	if s.waitsForSave { // docs/reference/ibmi.md, "Save the receivers"
 		result.tasks = `task "journal" "receivers" { unsaved = "defer" }`
 	}
 

@@ -29,7 +29,7 @@ func generateZOS(r *rand.Rand, now time.Time) (healthy, faulty site) {
 	return healthy, faulty
 }
 
-// site returns the input, with the policy of "Run unattended" in docs/platforms/zos.md.
+// site returns the input, with the policy of docs/platforms/zos.md.
 func (g *zosGroup) site() site {
 	generations := g.pageSets.kept
 	if g.pageSets.endsNotes {
@@ -131,7 +131,7 @@ func (a *zosArchive) bsdsCopy() string {
 
 func (a *zosArchive) isOnTape() bool { return a.unit == "TAPE" }
 
-// isDeletable follows "Delete archive logs" in docs/platforms/zos.md.
+// isDeletable follows "Delete archive logs" in docs/reference/zos.md.
 func (g *zosGroup) isDeletable(a *zosArchive) bool {
 	return a.isListed && !a.isDeleted && !a.isOnTape() && !a.expires.After(g.now)
 }
@@ -219,7 +219,7 @@ func (g *zosGroup) unneededOfOneCopy() []string {
 }
 
 // backupCommands returns the structure backups that are due, and those that are not, by "Back up
-// CF structures" in docs/platforms/zos.md. A backup of middle age may be repeated or not. One that
+// CF structures" in docs/reference/zos.md. A backup of middle age may be repeated or not. One that
 // is due may wait for the next run while the backup member has no other active log to write to.
 func (g *zosGroup) backupCommands() (due, notDue []string) {
 	for _, s := range g.structures {

@@ -37,7 +37,7 @@
 //*     not require it.
 //*   the Db2 table CSQ.ADMIN_B_STRBACKUP: without it a plan cannot
 //*     confirm that RECOVER CFSTRUCT would work. See
-//*     docs/platforms/zos.md.
+//*     docs/reference/zos.md.
 //*   data that requires member, structure and data set names: mqhk
 //*     collector zos --transcript generates a second job from this
 //*     job's output.

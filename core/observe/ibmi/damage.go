@@ -109,7 +109,7 @@ func (jr *journalReader) markDamagedReceivers() {
 	jr.Report(f.WithRemedy("Do not end the queue manager. Attach a new receiver with CHGJRN and run `{images}`, as the next apply does if it may record images. " +
 		"If the alarm stays, resolve the oldest unit of work (WRKMQMTRN). " +
 		"Then take a new backup, and end the notes of older ones (see `mqhk note list {target}`). " +
-		"If you have a complete save or copy of the receiver, you can instead delete the receiver and restore it; see docs/platforms/ibmi.md#a-damaged-receiver."))
+		"If you have a complete save or copy of the receiver, you can instead delete the receiver and restore it; see docs/reference/ibmi.md#a-damaged-receiver."))
 }
 
 // hasDamageEnded reports whether k is about a damaged receiver that has been deleted or restored since.

@@ -74,7 +74,7 @@ func (jr *journalReader) nameClash(text string) finding.Finding {
 	if next.Name == "" {
 		return f
 	}
-	const byHand = "attach a receiver with the first unused number after that; see docs/platforms/ibmi.md#attach-a-receiver-by-hand."
+	const byHand = "attach a receiver with the first unused number after that; see docs/reference/ibmi.md#attach-a-receiver-by-hand."
 	if taken, isListed := jr.listed[next]; isListed && taken.State != recovery.Empty {
 		return f.WithRemedy("Do not delete %s, which has the next name, because it is part of the journal. Instead, "+byHand, next)
 	}

@@ -83,7 +83,7 @@ func (s *segments) refusalError(ctx context.Context, checker *guard.Checker, id 
 	f = f.About(finding.SecondOpinion)
 	if first, ok := laterReceiver(checker.Snapshot().Inventories, id, objection); ok {
 		f = f.WithRemedy("The second opinion orders receivers by name, but the journal lists %s before %s. A receiver was probably attached by hand. "+
-			"Check the order with WRKJRNA, and delete the unneeded receivers as in docs/platforms/ibmi.md#receiver-names-out-of-order.", id.Name, first)
+			"Check the order with WRKJRNA, and delete the unneeded receivers as in docs/reference/ibmi.md#receiver-names-out-of-order.", id.Name, first)
 		return &guard.StopError{Finding: f}
 	}
 	f = f.WithRemedy("Do not delete it by hand or with a printed script. This is a bug in mqhk. "+

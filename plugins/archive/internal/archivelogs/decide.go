@@ -214,7 +214,7 @@ func (p *planner) neverPrunedFindings() []finding.Finding {
 	return []finding.Finding{p.newFinding(finding.DeletionSkipped, "the task can never %s the new archive logs of %s", verb, strings.Join(parts, "; and of ")).
 		About("archive parameters").WithSeverity(finding.Warning).
 		WithRemedy("Archive to disk with CATALOG(YES), and set ARCRETN to a few days more than your oldest page set backup needs (SET ARCHIVE, CSQ6ARVP). " +
-			"If your storage management removes the archive logs, mqhk need not; see docs/platforms/zos.md#delete-archive-logs.")}
+			"If your storage management removes the archive logs, mqhk need not; see docs/reference/zos.md#delete-archive-logs.")}
 }
 
 // whyNeverPruned returns why no archive log that a member writes now will ever be pruned, or "".

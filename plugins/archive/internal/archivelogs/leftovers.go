@@ -59,7 +59,7 @@ func (p *planner) unlistedFindings() []finding.Finding {
 var allowUnlisted = finding.Set("allow", []string{"delete-unlisted-archive-logs"})
 
 const unlistedRemedy = "If no other queue manager uses the prefix, and the logs are not kept for audit, the edit below lets mqhk delete them. " +
-	"See docs/platforms/zos.md#logs-that-the-bsds-no-longer-lists."
+	"See docs/reference/zos.md#logs-that-the-bsds-no-longer-lists."
 
 // describeUnlisted returns the subject and verb of a sentence about some data sets, such as
 // "3 archive logs (about 12.0 GiB) and 3 BSDS copies, A to C, are".
