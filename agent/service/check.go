@@ -108,7 +108,11 @@ func (s *Session) requirements(target mq.Target) (needs platform.Needs, storeNam
 	for _, task := range tasksOn(target, SitePolicies(s.Config)...) {
 		needs.Uses = append(needs.Uses, platform.ForPlan)
 		builtin, isBuiltin := s.Builtins[task.Plugin]
-		if !isBuiltin && !task.IsForFiles() || isBuiltin && slices.Contains(builtin.Plugin.Describe().Actions, sdk.KindDelete) {
+		deletes := !isBuiltin && !task.IsForFiles() || isBuiltin && slices.Contains(builtin.Plugin.Describe().Actions, sdk.KindDelete)
+		if target.Platform == mq.ZOS { // without a permission, the task only lists archive logs
+			deletes = slices.ContainsFunc(policies.Actions(policies.AllowDeleteArchiveLogs, policies.AllowMigrateArchiveLogs), task.Allow.Has)
+		}
+		if deletes {
 			needs.Uses = append(needs.Uses, platform.ForDelete)
 		}
 		if task.Allow.Has(policies.Actions(policies.AllowDeleteFile)[0]) {
