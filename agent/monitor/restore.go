@@ -30,7 +30,7 @@ func RestoreForOf(t record.Target) (restoreFor RestoreFor, isKnown bool) {
 	switch {
 	case ScenarioRecoverability(readiness.Restart) == RecoverabilityUnknown:
 		return "", false
-	case needsStore(readiness.Restart):
+	case needsStore(readiness.Restart) && !isOnlyPrecaution(t, readiness.Restart):
 		return RestoreForRestart, true
 	case needsStore(readiness.MediaRecovery):
 		return RestoreForMedia, true
@@ -38,10 +38,32 @@ func RestoreForOf(t record.Target) (restoreFor RestoreFor, isKnown bool) {
 	return "", true
 }
 
+// isOnlyPrecaution reports whether the one segment that a restart would get from a store comes before
+// every segment that MQ names for a restart. The retention rule counts that segment too if the
+// restart point was written in the second in which the next one was attached, as is usual on IBM i.
+func isOnlyPrecaution(t record.Target, restart record.Scenario) bool {
+	inStore := indexOf(t.Segments, restart.First)
+	isNamed := false
+	for _, p := range t.Recovery.Points {
+		if p.Kind != recovery.Restart.String() && p.Kind != recovery.UnitOfWork.String() {
+			continue
+		}
+		if indexOf(t.Segments, p.Segment) <= inStore {
+			return false
+		}
+		isNamed = true
+	}
+	return isNamed && restart.InStore == 1 && inStore >= 0
+}
+
+func indexOf(segments []record.Segment, name string) int {
+	return slices.IndexFunc(segments, func(s record.Segment) bool { return s.Name == name })
+}
+
 // hasLeftSystem reports whether the named segment, or a later one, is only in a store.
 func hasLeftSystem(segments []record.Segment, name string) bool {
-	first := slices.IndexFunc(segments, func(s record.Segment) bool { return s.Name == name })
-	return slices.ContainsFunc(segments[max(first, 0):], func(s record.Segment) bool {
+	first := max(indexOf(segments, name), 0)
+	return slices.ContainsFunc(segments[first:], func(s record.Segment) bool {
 		return s.Verdict == recovery.Archived.String() || s.CopyIsNeeded
 	})
 }
