@@ -120,7 +120,8 @@ func TestIBMiPage(t *testing.T) {
 	program.Require(t, "ssh-keygen")
 	program.Require(t, "ssh-keyscan")
 	s.run("mqhk sim init ORDERS --zone Europe/Berlin --threshold 512KiB --no-sync")
-	s.run("mqhk sim workload ORDERS office && mqhk sim advance 3h && mqhk sim workload ORDERS stop")
+	s.run("mqhk sim workload ORDERS office && mqhk sim advance 130m && mqhk sim workload ORDERS stop")
+	s.runCL("CHGJRN JRN(QMORDERS/AMQAJRN) JRNRCV(*GEN)") // with a third receiver, media images are due
 	sshd, _ := harness.ServeIBMi(t, filepath.Join(s.dir, "estate"), "MQHK")
 	s.replaceInCommands(
 		"MQHK@ibmi1.example.com", sshd.User+"@"+sshd.Addr(),
