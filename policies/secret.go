@@ -28,6 +28,7 @@ type Secret struct {
 	// see only an address.
 	reveal func() string
 	from   string // the env or file call, which is not secret
+	file   string // see File
 }
 
 // Reveal returns the value. The zero Secret is empty.
@@ -40,6 +41,9 @@ func (s Secret) Reveal() string {
 
 // From returns the call that supplied the secret, such as env("MQ_PASSWORD").
 func (s Secret) From() string { return s.from }
+
+// File returns the path of the file that supplied the secret, or "".
+func (s Secret) File() string { return s.file }
 
 // String returns "(secret)".
 func (s Secret) String() string { return redacted }
@@ -54,7 +58,7 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(redacted), nil }
 func (s Secret) LogValue() slog.Value { return slog.StringValue(redacted) }
 
 func newSecret(function, argument, value string) Secret {
-	return Secret{func() string { return value }, fmt.Sprintf("%s(%q)", function, argument)}
+	return Secret{reveal: func() string { return value }, from: fmt.Sprintf("%s(%q)", function, argument)}
 }
 
 // secretFunctions are the only functions of the policy language.
@@ -118,7 +122,9 @@ func readSecretFile(dir, path string) (secret Secret, worldReadable bool, err er
 	}
 	// Windows has no permission bits; Go reports them as set.
 	worldReadable = runtime.GOOS != "windows" && info.Mode().Perm()&0o004 != 0
-	return newSecret("file", path, value), worldReadable, nil
+	secret = newSecret("file", path, value)
+	secret.file = full
+	return secret, worldReadable, nil
 }
 
 // checkSecret rejects a value that cannot work as the given argument of a block, such as a key

@@ -60,11 +60,11 @@ func (c *Connection) RemoteHost() string {
 	return strings.ToLower(c.text("host"))
 }
 
-// URLHost returns the host in the setting "url", without its port, or "".
-func (c *Connection) URLHost() string {
+// Host returns the name of the system that c reaches, without a port, or "" if c names none.
+func (c *Connection) Host() string {
 	u, err := url.Parse(c.text("url"))
-	if err != nil {
-		return ""
+	if err != nil || u.Host == "" {
+		return c.text("host")
 	}
 	return strings.TrimSuffix(u.Host, ":"+u.Port())
 }

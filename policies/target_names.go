@@ -129,6 +129,22 @@ func (r *reader) readElsewhere(b *block) (targets []mq.Target) {
 	return targets
 }
 
+// Excludes reports whether p has the exact name of a target in "exclude".
+func (p Policy) Excludes(target mq.Target) bool {
+	return slices.ContainsFunc(p.names, func(n targetName) bool {
+		return n.use == InExclude && (n.text == target.Name || n.text == target.String())
+	})
+}
+
+// LeavesAlone reports whether an operator has decided that no policy of a list manages a target: no
+// task matches it, and a policy excludes it by name. A wildcard could match it by accident.
+func LeavesAlone(list []Policy, target mq.Target) bool {
+	isManaged := func(p Policy) bool {
+		return slices.ContainsFunc(p.Tasks, func(t Task) bool { return t.Matches(target) })
+	}
+	return slices.ContainsFunc(list, func(p Policy) bool { return p.Target == "" && p.Excludes(target) }) && !slices.ContainsFunc(list, isManaged)
+}
+
 // UnknownNames returns the unknown names of the policies. A name is known if it matches a configured
 // target, one of others, or one that its policy lists in "elsewhere". Without any target, as in a lone
 // policy file, no name is unknown.

@@ -88,6 +88,12 @@ type SpaceReader interface {
 	Disks(ctx context.Context, querier mq.Querier, target mq.Target) disk.List
 }
 
+// NeighborReader is implemented by a driver whose platform lists the queue managers of a host in a file.
+type NeighborReader interface {
+	// Neighbors returns the queue managers of the target's host, other than the named ones.
+	Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) ([]observe.Neighbor, error)
+}
+
 // Snapshot is the agent's own observation of a target's log, against which the deletion
 // guard checks a plugin's plan.
 type Snapshot struct {

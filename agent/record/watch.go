@@ -53,6 +53,9 @@ type Watch struct {
 	Activity Activity        `json:"activity,omitzero"`
 	Peers    map[string]Peer `json:"peers,omitempty"` // by target
 
+	// Survey is set if a run has used this target to list the queue managers of its host.
+	Survey *HostSurvey `json:"survey,omitempty"`
+
 	// StoppedSince has the first attempt that found each of [Watch.Stopped].
 	StoppedSince map[string]time.Time `json:"stopped_since,omitempty"`
 	// Improved is when an attempt last saw a change that calls for a recheck, such as a start.
@@ -84,6 +87,13 @@ type Watch struct {
 	// WasRetired is the At of a retirement that was cleared that way. The running queue manager
 	// may be a new one, which leaves the copies of the retired one to be pruned.
 	WasRetired time.Time `json:"was_retired,omitzero"`
+}
+
+// HostSurvey lists the queue managers of a host. The newest survey that has a target is the one that counts.
+type HostSurvey struct {
+	At        time.Time          `json:"at"` // by the clock of the run's host, even for a simulated target
+	Targets   []string           `json:"targets"`
+	Neighbors []observe.Neighbor `json:"neighbors,omitempty"`
 }
 
 // PastCheck says when a watch last checked a subject that later ones could not.

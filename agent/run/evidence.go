@@ -57,7 +57,8 @@ func (w watcher) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
 
 // watchAfterRun ends a recorded run with a watch of each target, so that a site without an agent
 // has them too. The results get the disks that it has measured.
-func (w watcher) watchAfterRun(ctx context.Context, results []result) {
+func (r *runner) watchAfterRun(ctx context.Context, results []result) {
+	w := watcher{r.Options}
 	if !w.RecordLogSpace {
 		return
 	}
@@ -90,6 +91,7 @@ func (w watcher) watchAfterRun(ctx context.Context, results []result) {
 			ctx = operation.Finishing(ctx)
 		}
 		request.KeptLog = w.keptLogs(own)
+		request.ClaimHost = r.hostClaimer(request.Target)
 		if watch := w.watch(ctx, request); watch.Failures == 0 {
 			recordDisks(own, watch, true)
 			w.recordLateStop(own, watch)

@@ -66,6 +66,8 @@ type Config struct {
 	PlannedStops map[string]policies.PlannedStops
 	// HostOf returns what else is configured on the host of a target. It may be nil.
 	HostOf func(context.Context, mq.Target) (SharedHost, error)
+	// SameHost returns only the targets of HostOf. It may be nil.
+	SameHost func(context.Context, mq.Target) ([]mq.Target, error)
 
 	// StoreAccess describes the stores for record.Target.Stores.
 	StoreAccess []record.Store

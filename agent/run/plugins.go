@@ -37,10 +37,12 @@ type Plugin interface {
 }
 
 // Batch holds what the runs of one task at one scheduled time share, because it costs too
-// much to repeat for each target: the plugin processes and the verification of the ledger.
+// much to repeat for each target: the plugin processes, the verification of the ledger, and the
+// survey of each host.
 // The zero value is ready to use, also concurrently.
 type Batch struct {
 	planCheck, applyCheck operation.LedgerCheck // an apply verifies more
+	surveys               surveyClaims
 
 	mu      sync.Mutex
 	current map[string]*process // by plugin name

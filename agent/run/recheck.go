@@ -22,7 +22,7 @@ func Recheck(ctx context.Context, opts Options, isNews func(record.Record) bool)
 		return rec, err
 	}
 	results := r.runJobs(ctx, jobs)
-	watcher{r.Options}.watchAfterRun(ctx, results)
+	r.watchAfterRun(ctx, results)
 	for i, res := range results {
 		isFirst, err := r.isFirstRun(ctx, res.job)
 		if err != nil {

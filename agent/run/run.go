@@ -157,7 +157,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	for i, used := range usedBefore {
 		results[i].record.UsedBefore = used
 	}
-	w.watchAfterRun(ctx, results)
+	r.watchAfterRun(ctx, results)
 	r.verifyExtents(ctx, jobs, results)
 
 	results, locked := r.skipLockedTargets(ctx, results)

@@ -4,11 +4,17 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"net"
+	"net/url"
+	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/platform"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -94,4 +100,59 @@ func Reaches(configured, used *policies.Connection, data string) bool {
 		address = configured.AddressOnThisHost()
 	}
 	return address == used.Address() || address == used.AddressWithData(data)
+}
+
+// howToAdd implements [fleet.Config.HowToAdd].
+func (s *Session) howToAdd(beside policies.Target) string {
+	words, hasCommand := s.initCommand(beside)
+	line, isPrintable := shell.Line(words...)
+	if !hasCommand || !isPrintable {
+		return fmt.Sprintf("Add a block for it, like that of %s at %s.", beside.Name, beside.At)
+	}
+	if s.isOnOtherHost(beside.Name) {
+		return "To add it, run this on that host:\n" + finding.CodeIndent + line
+	}
+	return "To add it, run:\n" + finding.CodeIndent + line
+}
+
+// initCommand returns the mqhk init that uses the connection of a target. It returns false if flags
+// cannot express that connection, or if the configuration is a single file.
+func (s *Session) initCommand(t policies.Target) ([]string, bool) {
+	settings, err := decodeConnection(t.Connection)
+	configDir, _ := s.FindConfig()
+	kind := t.Connection.Kind
+	if err != nil || !isDir(configDir) || kind != sshKind && (kind != localKind || len(settings.Strings("prefix")) > 0) {
+		return nil, false
+	}
+	words := []string{"mqhk", "init"}
+	addFlag := func(name, value string, isPath bool) {
+		if absolute, err := filepath.Abs(value); isPath && value != "" && err == nil {
+			value = absolute
+		}
+		if value != "" {
+			words = append(words, "--"+strings.ReplaceAll(name, "_", "-"), value)
+		}
+	}
+	if kind == sshKind {
+		hostPort := net.JoinHostPort(settings.String("host"), fmt.Sprint(settings.Int("port")))
+		address := url.URL{Scheme: sshKind, User: url.User(settings.String("user")), Host: strings.TrimSuffix(hostPort, ":22")}
+		words = append(words, address.String())
+		addFlag("zone", t.Zone, false)
+	}
+	for _, field := range connectionSchemas()[kind].Fields {
+		secret, isSecret := t.Connection.Settings.Get(field.Name).(policies.Secret)
+		switch {
+		case isSecret && secret.File() == "":
+			return nil, false
+		case isSecret:
+			addFlag(field.Name+"_file", secret.File(), true)
+		case field.Name == "key_file", field.Name == "known_hosts":
+			addFlag(field.Name, settings.path(field.Name), true)
+		case slices.Contains([]string{"jump_host", "sudo_user", "bin", "data", "mqs_ini", "mq_user"}, field.Name):
+			addFlag(field.Name, settings.String(field.Name), false)
+		}
+	}
+	addFlag("config", s.ConfigPath, true)
+	addFlag("state", s.StateDir, true)
+	return words, true
 }

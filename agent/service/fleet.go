@@ -54,6 +54,10 @@ func (s *Session) FleetConfig() fleet.Config {
 	for _, t := range s.Config.Targets {
 		isConfigured[t.Name] = t.Connection != nil
 	}
+	if !s.Config.IsPartial { // the files may have more targets
+		config.Configured = s.Config.Targets
+		config.HowToAdd = s.howToAdd
+	}
 	config.WhyDropped = s.whyDropped
 	config.IsMissing = func(target mq.Target) bool {
 		if isConfigured[target.Name] {

@@ -327,6 +327,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			Prunes:           s.announcesPrune,
 			Builtins:         s.Builtins.Names(),
 			HostOf:           s.hostOf,
+			SameHost:         s.sameHost,
 			LocalDisks:       s.localDisks,
 			Managed:          s.selection.Source == Source{},
 			PlannedStops:     s.PlannedStops(),
@@ -396,7 +397,7 @@ func (s *Session) WarnUnmatchedTargets() {
 	if withoutLog := slices.DeleteFunc(slices.Clone(unmatched), func(t mq.Target) bool { return !s.hasTaskFor(t) }); len(withoutLog) > 0 {
 		s.Log.Warn("no task of the selected policies manages the log", "target", mq.JoinTargets(withoutLog))
 	}
-	unmatched = slices.DeleteFunc(unmatched, s.hasTaskFor)
+	unmatched = slices.DeleteFunc(unmatched, func(t mq.Target) bool { return s.hasTaskFor(t) || policies.LeavesAlone(s.Policies, t) })
 	if len(unmatched) > 0 {
 		s.Log.Warn("target skipped: no task of the selected policies matches it", "target", mq.JoinTargets(unmatched))
 	}

@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"testing"
 
@@ -87,14 +88,21 @@ func testMultiplatformsOverSSH(t *testing.T, kind string) {
 		t.Errorf("a dry run sent this MQSC:\n%s", input)
 	}
 	// In a command line, the program follows the time limit. A script is known by its main command.
-	readOnly := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' '(?:(?:id|dspmq|dspmqaut|dspmqver|dspmqinf|dspmqtrn|dmpmqcfg|runmqsc)'|` +
-		`sh' '-c' '(?:echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|require\(\) .*(?:exec df |exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/))`)
+	const readingScript = `(?:echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|require\(\) .*(?:exec df |exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/)`
+	readOnly := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' '(?:(?:id|dspmq|dspmqaut|dspmqver|dspmqinf|dspmqtrn|dmpmqcfg|runmqsc)'|sh' '-c' '` + readingScript + `)`)
+	joiner := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' 'sh' '-c' '"\$\{1\}" .*; echo \w+\$\?' '' 'sh' 'sh' '-c' '`)
+	readOnlyPart := regexp.MustCompile(`^` + readingScript)
 	changes := regexp.MustCompile(`\b(?:rm|mv|ln|chmod|chown) [^']*"(?:\./)?\$|cat >`)
 	for _, command := range server.Commands() {
 		if strings.Contains(command, ` echo no' 'sh' `) { // connect.QueryAccess
 			continue
 		}
-		if !readOnly.MatchString(command) || changes.MatchString(command) {
+		isReadOnly := readOnly.MatchString(command)
+		if at := joiner.FindStringIndex(command); at != nil { // several scripts in one command
+			scripts := strings.ReplaceAll(command[at[1]:], `'-exec' 'sh'`, "") // that of find belongs to the script around it
+			isReadOnly = !slices.ContainsFunc(strings.Split(scripts, `' 'sh' '-c' '`), func(part string) bool { return !readOnlyPart.MatchString(part) })
+		}
+		if !isReadOnly || changes.MatchString(command) {
 			t.Errorf("a dry run sent %s", command)
 		}
 	}

@@ -55,7 +55,7 @@ func (c *session) describe(ctx context.Context, m *QueueManager) error {
 	s := &targetSession{c, mq.Target{Name: m.Name}}
 	// Unlike DISPLAY SYSTEM, this command is valid on all platforms.
 	if _, err := s.run(ctx, m.Name, "DISPLAY QMGR PLATFORM"); errors.Is(err, errNotZOS) {
-		return errors.New("it is not on z/OS, and mqweb cannot reach its log; use mqhk target discover ssh://USER@HOST")
+		return errors.New("it is not on z/OS, and mqweb cannot reach its log; use its address ssh://USER@HOST")
 	} else if err != nil {
 		return err
 	}

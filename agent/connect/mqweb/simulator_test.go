@@ -143,7 +143,7 @@ func TestOtherTargets(t *testing.T) {
 	slices.SortFunc(list, func(a, b QueueManager) int { return strings.Compare(a.Name, b.Name) })
 	members := []string{"QM01", "QM02"}
 	if diff := cmp.Diff([]QueueManager{
-		{Name: "PAY.1", State: "running", Problem: "it is not on z/OS, and mqweb cannot reach its log; use mqhk target discover ssh://USER@HOST"},
+		{Name: "PAY.1", State: "running", Problem: "it is not on z/OS, and mqweb cannot reach its log; use its address ssh://USER@HOST"},
 		{Name: "QM01", State: "running", Platform: mq.ZOS, Group: "QSG1", Members: members},
 		{Name: "QM02", State: "running", Platform: mq.ZOS, Group: "QSG1", Members: members},
 		{Name: "SOLO", State: "running", Platform: mq.ZOS},

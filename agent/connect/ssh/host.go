@@ -75,8 +75,10 @@ func (h host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, er
 		release()
 		return connect.Host{}, err
 	}
+	joining := &shellfs.JoiningShell{Shell: h}
 	return connect.Host{
-		Exec: h, Files: shellfs.New(h), Bin: h.mq.Bin, DataRoot: h.mq.DataRoot, MQSIni: h.mq.MQSIni, Login: h.mq.Login, Timeout: h.settings.Timeout,
+		Exec: h, Files: shellfs.New(joining), ReadAhead: joining.ReadAhead,
+		Bin: h.mq.Bin, DataRoot: h.mq.DataRoot, MQSIni: h.mq.MQSIni, Login: h.mq.Login, Timeout: h.settings.Timeout,
 		Now: clock.now, Close: func() error { release(); return nil },
 	}, nil
 }

@@ -251,3 +251,16 @@ func withNewerRun(t monitor.TaskEvidence, newer *Run) monitor.TaskEvidence {
 	}
 	return t
 }
+
+// ModeOn returns the [Target.Mode] that the policies give a target.
+func ModeOn(target mq.Target, list []policies.Policy) policies.Mode {
+	var tasks []expectedTask
+	for _, policy := range list {
+		for _, task := range policy.AllTasks() {
+			if task.Matches(target) {
+				tasks = append(tasks, expectedTask{Task: task, mode: policy.ModeOf(task)})
+			}
+		}
+	}
+	return modeOf(tasks)
+}

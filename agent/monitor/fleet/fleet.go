@@ -50,6 +50,11 @@ type Config struct {
 
 	PlannedStops map[string]policies.PlannedStops // by target
 
+	// Configured has all targets of a valid configuration, selected or not. If it is set, so is HowToAdd.
+	Configured []policies.Target
+	// HowToAdd returns the remedy that says how to add the other queue managers of a target's host.
+	HowToAdd func(policies.Target) string
+
 	// The functions may be nil.
 
 	// IsMissing reports whether a target would be among Targets, but is not in the configuration.
@@ -107,6 +112,7 @@ type Fleet struct {
 	clocks       map[string]time.Time // see Config.Clocks
 	surveyed     time.Time            // when tasks, stores and clocks were read
 	targets      []*Target
+	excluded     []string  // see Status.Excluded
 	evaluated    time.Time // when targets was derived; zero if it is out of date
 }
 
@@ -144,13 +150,17 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		if f.isStale() && (s.hasWatches || s.Err != nil || f.ledger == nil) { // an old watch would end the findings of a new run
 			f.evaluated = time.Now()
 			f.survey(ctx)
-			f.targets = f.evaluate(f.evaluated)
+			f.targets, f.excluded = f.evaluate(f.evaluated)
 		}
 		s.Targets = f.targets
+		s.Excluded = f.excluded
 		s.Time = f.evaluated
 		s.isManaged = map[string]bool{}
 		for name, watch := range f.watches {
 			s.isManaged[name] = watch.Retired == nil
+		}
+		for _, name := range f.excluded {
+			s.isManaged[name] = false
 		}
 	}
 	s.IsPartial = f.config.IsPartial

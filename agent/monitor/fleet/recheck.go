@@ -93,7 +93,7 @@ func (f *Fleet) presentFindings(name string) ([]Finding, []expectedTask) {
 	}
 	target := f.config.Targets[i]
 	tasks := matchingTasks(f.tasks, target)
-	health := f.evaluateTarget(target, tasks, time.Now())
+	health := f.evaluateTarget(target, tasks, nil, time.Now())
 	findings := Ungroup(health.Findings...)
 	for _, task := range health.Tasks {
 		if task.lacksEvidence && task.State != monitor.Critical { // otherwise its own findings say whether a recheck can help

@@ -24,13 +24,14 @@ type Status struct {
 	State    monitor.State  `json:"state"`    // of mqhk and all targets; never better than that of the worst target
 	Findings []Finding      `json:"findings"` // those that are not about one target
 	Agents   []ledger.Agent `json:"agents"`
-	Targets  []*Target      `json:"targets"` // worst first; empty if the ledger could never be read
-	Err      error          `json:"-"`       // why the ledger could not be read
+	Targets  []*Target      `json:"targets"`            // worst first; empty if the ledger could never be read
+	Excluded []string       `json:"excluded,omitempty"` // the targets that an operator leaves alone; they are not in Targets
+	Err      error          `json:"-"`                  // why the ledger could not be read
 	// IsPartial is as in [Config]. A finding that such a status lacks may still be open.
 	IsPartial bool `json:"-"`
 
 	hasWatches bool            // they were read for this status
-	isManaged  map[string]bool // by target: some host has watched it, and it is not retired
+	isManaged  map[string]bool // by target: some host has watched it, and it is neither retired nor excluded
 	selected   []string        // the policies, if they were named
 }
 
@@ -139,10 +140,11 @@ func (s *Status) Add(findings ...finding.Finding) {
 	s.State = stateOf(deciding, hasRun)
 }
 
-// evaluate returns the health of all targets, worst first.
-func (f *Fleet) evaluate(now time.Time) []*Target {
-	targets := []*Target{}
+// evaluate returns the health of all targets, worst first, and the names of those that are left alone.
+func (f *Fleet) evaluate(now time.Time) (targets []*Target, excluded []string) {
+	targets = []*Target{}
 	missing := f.missingTargets()
+	neighbors := f.newNeighborReport()
 	for i, target := range slices.Concat(f.config.Targets, f.config.OtherHostTargets) {
 		if _, isDropped := missing[target.Name]; isDropped {
 			continue
@@ -151,7 +153,11 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		if len(matching) == 0 && f.config.Selected { // another policy may manage it
 			continue
 		}
-		t := f.evaluateTarget(target, matching, now)
+		if len(matching) == 0 && f.isLeftAlone(target) {
+			excluded = append(excluded, target.Name)
+			continue
+		}
+		t := f.evaluateTarget(target, matching, neighbors.take(target), now)
 		t.OtherHost = i >= len(f.config.Targets)
 		targets = append(targets, t)
 	}
@@ -174,7 +180,7 @@ func (f *Fleet) evaluate(now time.Time) []*Target {
 		}
 	}
 	slices.SortFunc(targets, func(a, b *Target) int { return cmp.Or(a.State.Compare(b.State), cmp.Compare(a.Name, b.Name)) })
-	return targets
+	return targets, excluded
 }
 
 // addLastRuns sets the fields that come from the runs of all tasks, by their names.
@@ -248,8 +254,9 @@ func (f *Fleet) missingTargets() map[string]string {
 	return missing
 }
 
-// evaluateTarget derives the health of a configured target. tasks are those that match it.
-func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.Time) *Target {
+// evaluateTarget derives the health of a configured target. tasks are those that match it, and
+// aboutHost are the findings about its host.
+func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, aboutHost []Finding, now time.Time) *Target {
 	t := &Target{Name: target.Name, Platform: target.Platform, Tasks: []Task{}, otherSchedules: map[string]string{}}
 	_, t.Simulated = f.clocks[target.Name]
 	t.Successor = f.successor(t.Name)
@@ -285,6 +292,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, now time.
 		}
 	}
 
+	t.Findings = append(t.Findings, aboutHost...)
 	t.Findings = append(t.Findings, stallFindings(f.watches[t.Name], now)...)
 	t.Findings = append(t.Findings, f.unattendedFindings(t.Name, now)...)
 	evidence.RecoveryFindings = recoveryFindings(t.Findings)

@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/format/cl"
-	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/ibmi"
@@ -182,28 +181,4 @@ func (d Driver) backupStart(inventory recovery.Inventory) (receiver, position st
 		}
 	}
 	return "", "", errors.New("the receivers of the startup and media recovery points are not both known (mqhk plan says why)")
-}
-
-// Discover returns the queue managers in the system's mqs.ini, with their libraries.
-func Discover(ctx context.Context, t connect.CLTransport) (found []platform.QueueManager, err error) {
-	reader, err := t.Reader(ctx)
-	if err != nil {
-		return nil, err
-	}
-	defer func() { err = errors.Join(err, reader.Close()) }()
-	response, err := reader.Query(ctx, mq.Query{Language: mq.File, Text: mqsIni})
-	if err != nil {
-		return nil, fmt.Errorf("reading %s: %s; check that IBM MQ is installed and that the user may read the file", mqsIni, platform.FailureText(err))
-	}
-	for _, stanza := range mqini.Parse(response.Body).All("QueueManager") {
-		manager := platform.QueueManager{Platform: mq.IBMi}
-		manager.Name, _ = stanza.Get("Name")
-		manager.Library, _ = stanza.Get("Library")
-		if err := cl.CheckName(manager.Library); err != nil {
-			manager.Library = ""
-			manager.Problem = "the Library in mqs.ini is an " + err.Error()
-		}
-		found = append(found, manager)
-	}
-	return found, nil
 }

@@ -267,7 +267,7 @@ func (s *session) readMQSIni(ctx context.Context) ([]byte, error) {
 	if r.mqsIni == "" {
 		return s.readWithQMIni(ctx, mq.JoinPath(s.dataRoot(r), mqsIniName))
 	}
-	content, err := s.host.Files.ReadFile(ctx, r.mqsIni)
+	content, err := s.readWithQMIni(ctx, r.mqsIni)
 	if err != nil { // IBM's "location" may also mean the directory
 		if content, dirErr := s.host.Files.ReadFile(ctx, mq.JoinPath(r.mqsIni, mqsIniName)); dirErr == nil {
 			return content, nil

@@ -34,20 +34,42 @@ func (s *session) readAheadOf(ctx context.Context, q mq.Query) {
 	})
 }
 
-// readWithQMIni reads mqs.ini, and with it the qm.ini to which it has led before.
+// readWithQMIni reads mqs.ini, and with it the files to which it will probably lead.
 func (s *session) readWithQMIni(ctx context.Context, mqsIni string) ([]byte, error) {
-	if qmIni := s.cache.qmIni.Load(); qmIni != nil {
+	if qmInis := s.expectedQMInis(ctx); len(qmInis) > 0 {
 		s.readAhead(ctx, func(files connect.FileSystem) {
-			_, _ = files.ReadFile(ctx, mqsIni)
-			_, _ = files.ReadFile(ctx, *qmIni)
+			for _, path := range append([]string{mqsIni}, qmInis...) {
+				_, _ = files.ReadFile(ctx, path)
+			}
 		})
 	}
-	return s.host.Files.ReadFile(ctx, mqsIni)
+	content, err := s.host.Files.ReadFile(ctx, mqsIni)
+	if err == nil {
+		s.cache.mqsIni.Store(&content)
+	}
+	return content, err
 }
 
-// readFile reads a file, and remembers where qm.ini is.
+// maxJoinedFiles keeps a command line well below the 128 KiB that Linux allows for one argument.
+const maxJoinedFiles = 50
+
+// expectedQMInis returns the target's qm.ini or, in a survey, those of its neighbors, as far as they are known.
+func (s *session) expectedQMInis(ctx context.Context) []string {
+	except, isSurvey := surveyOf(ctx)
+	if content := s.cache.mqsIni.Load(); isSurvey && content != nil {
+		_, qmInis := listNeighbors(mqini.Parse(*content), except)
+		return qmInis[:min(len(qmInis), maxJoinedFiles)]
+	}
+	if own := s.cache.qmIni.Load(); !isSurvey && own != nil {
+		return []string{*own}
+	}
+	return nil
+}
+
+// readFile reads a file, and remembers where the target's qm.ini is.
 func (s *session) readFile(ctx context.Context, path string) ([]byte, error) {
-	if _, name := mq.SplitPath(path); name == qmIniName {
+	_, isSurvey := surveyOf(ctx)
+	if _, name := mq.SplitPath(path); name == qmIniName && !isSurvey {
 		s.cache.qmIni.Store(&path)
 	}
 	return s.host.Files.ReadFile(ctx, path)

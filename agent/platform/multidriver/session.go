@@ -100,6 +100,7 @@ func (s *session) Close() error { return s.host.Close() }
 type hostCache struct {
 	relocation atomic.Pointer[relocation]
 	qmIni      atomic.Pointer[string] // the path of the qm.ini that was last read
+	mqsIni     atomic.Pointer[[]byte] // its content when it was last read
 	loginTurn  chan struct{}          // full while runmqsc runs with a password
 
 	mu         sync.Mutex

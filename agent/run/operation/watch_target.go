@@ -1,6 +1,7 @@
 package operation
 
 import (
+	"cmp"
 	"context"
 	"maps"
 	"path/filepath"
@@ -46,6 +47,14 @@ type WatchRequest struct {
 	Unreachable error             // if set, the target is not tried again
 	// KeptLog replaces the entries of its tasks in record.Watch.KeptLog.
 	KeptLog map[string]disk.KeptLog
+	// ClaimHost returns the targets on the host, or nothing if another watch of the run surveys it. It may be nil.
+	ClaimHost func(context.Context) []mq.Target
+}
+
+// reading is what one attempt has read from a target.
+type reading struct {
+	observe.Condition
+	survey *record.HostSurvey
 }
 
 // WatchTarget reads whether a target is running and has room, and records that in the
@@ -54,7 +63,8 @@ type WatchRequest struct {
 func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watch, error) {
 	target := request.Target
 	start := time.Now()
-	c, now, observeErr := e.readCondition(ctx, request)
+	read, now, observeErr := e.readCondition(ctx, request)
+	c := read.Condition
 	previous, err := e.Ledger.Watch(ctx, target.Name)
 	activity := previous.Activity
 	if observeErr == nil && request.Managed {
@@ -77,6 +87,7 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 		}
 		watch = e.nextWatch(*stored, request, c, now, observeErr)
 		watch.Activity = activity
+		watch.Survey = cmp.Or(read.survey, watch.Survey)
 		*stored = watch
 	})
 	if err != nil || observeErr != nil || !request.Managed || !showsRole(c) {
@@ -158,7 +169,7 @@ func (e Env) AbsoluteEstate(target mq.Target) string {
 }
 
 // readCondition returns the condition of the target, and its time by the clock of [record.Watch].
-func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe.Condition, now time.Time, err error) {
+func (e Env) readCondition(ctx context.Context, request WatchRequest) (c reading, now time.Time, err error) {
 	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
 	defer cancel()
 	target := request.Target
@@ -174,7 +185,14 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c observe
 	if drivers.TraitsOf(target.Platform).LogInPool {
 		journal = e.knownJournal(ctx, target, now)
 	}
-	c, err = e.condition(ctx, target, journal)
+	err = e.Observe(ctx, target, func(cache *querycache.Cache) error {
+		condition, err := drivers.For(target).Condition(ctx, cache.View(), target, journal)
+		c.Condition = condition
+		if err == nil {
+			c.survey = e.surveyHost(ctx, request, cache)
+		}
+		return err
+	})
 	if request.IsTranscript && !c.Observed.IsZero() {
 		now = c.Observed
 	}

@@ -298,6 +298,9 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 	if line, ok := uncheckedReplication(status); ok {
 		out.Wrapped(continuation, line)
 	}
+	if len(status.Excluded) > 0 {
+		out.Wrapped(continuation, "Excluded: "+strings.Join(status.Excluded, ", "))
+	}
 	writeActiveHolds(out, status)
 	writeOpenActions(out, "in progress", status.InProgress, verbose)
 	writeOpenActions(out, "unresolved", status.Unresolved, verbose)

@@ -17,8 +17,8 @@ import (
 )
 
 func (a *app) targetCommand() *cobra.Command {
-	cmd := cliutil.Group("target", "Discover, check and retire targets, and record transcripts")
-	cmd.AddCommand(setup.NewDiscoverCommand(a.App), a.targetCheckCommand(), a.targetRecordCommand(), a.targetAcceptCommand(), a.targetRetireCommand())
+	cmd := cliutil.Group("target", "List, discover, check and retire targets, and record transcripts")
+	cmd.AddCommand(a.targetListCommand(), setup.NewDiscoverCommand(a.App), a.targetCheckCommand(), a.targetRecordCommand(), a.targetAcceptCommand(), a.targetRetireCommand())
 	return cmd
 }
 

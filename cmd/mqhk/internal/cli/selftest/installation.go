@@ -3,7 +3,6 @@ package selftest
 import (
 	"cmp"
 	"context"
-	"crypto/rand"
 	"errors"
 	"fmt"
 	"io"
@@ -79,7 +78,7 @@ func testInstallation(ctx context.Context, cmd *cobra.Command, r *reporter, o op
 	if o.simulator {
 		h.bin = "" // its commands are not files, which mqhk would look for on Windows
 	}
-	prefix := "MQHK_" + rand.Text()[:8] + "_"
+	prefix := mq.NewSelfTestPrefix()
 	if !o.simulator {
 		fmt.Fprintf(r.app.Stderr, announcement, h.version, where, prefix, len(scenarios), h.dataRoot)
 		if h.samplesErr != nil {

@@ -129,7 +129,7 @@ func (a *app) block(t target, h host) string {
 
 // zosmfBlock returns a connection to z/OSMF on the host of an mqweb connection, with the same credentials.
 func zosmfBlock(t target, mqweb *policies.Connection) string {
-	lines := []string{`connection "zosmf" {`, "url = " + quote("https://"+mqweb.URLHost())}
+	lines := []string{`connection "zosmf" {`, "url = " + quote("https://"+mqweb.Host())}
 	for _, name := range []string{"user", "password", "ca_file", "cert_file", "key_file"} {
 		if value := expression(mqweb.Settings.Get(name)); value != `""` {
 			lines = append(lines, name+" = "+value)

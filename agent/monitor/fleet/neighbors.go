@@ -1,0 +1,113 @@
+package fleet
+
+import (
+	"maps"
+	"slices"
+	"strings"
+
+	"github.com/mqhk/mqhk/agent/record"
+	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/policies"
+)
+
+// neighborReport finds the queue managers that nobody has configured, for one evaluation.
+type neighborReport struct {
+	*Fleet
+	surveys    map[string]*record.HostSurvey // the newest of each target's host, by target
+	isReported map[*record.HostSurvey]bool
+	byLabel    map[string]policies.Target
+	byManager  map[string][]policies.Target
+}
+
+func (f *Fleet) newNeighborReport() neighborReport {
+	r := neighborReport{
+		Fleet: f, surveys: map[string]*record.HostSurvey{}, isReported: map[*record.HostSurvey]bool{},
+		byLabel: map[string]policies.Target{}, byManager: map[string][]policies.Target{},
+	}
+	for _, watch := range f.watches {
+		if watch.Survey == nil {
+			continue
+		}
+		for _, name := range watch.Survey.Targets {
+			if r.surveys[name] == nil || watch.Survey.At.After(r.surveys[name].At) {
+				r.surveys[name] = watch.Survey
+			}
+		}
+	}
+	for _, t := range f.config.Configured {
+		if t.Connection != nil {
+			r.byLabel[t.Name] = t
+			r.byManager[t.ManagerName()] = append(r.byManager[t.ManagerName()], t)
+		}
+	}
+	return r
+}
+
+// take returns the warnings about a target's host, unless another target of that host has taken them.
+// They belong to a target, so that with a shared ledger only that target's agent sends them.
+func (r neighborReport) take(target mq.Target) (findings []Finding) {
+	survey := r.surveys[target.Name]
+	beside, isConfigured := r.byLabel[target.Name]
+	if survey == nil || r.isReported[survey] || !isConfigured {
+		return nil
+	}
+	r.isReported[survey] = true
+	for _, n := range survey.Neighbors {
+		if !n.LogGrows || slices.ContainsFunc(r.byManager[n.Name], func(t policies.Target) bool { return r.mayReach(t, n, beside) }) {
+			continue
+		}
+		if warning, isWanted := r.warning(n, beside); isWanted {
+			findings = append(findings, Finding{Target: target.Name, Finding: warning})
+		}
+	}
+	return findings
+}
+
+// mayReach reports whether a target with the name of a neighbor may be that neighbor: it was added
+// since the survey, is another instance, or has another address for the same host.
+func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, beside policies.Target) bool {
+	if namesake.Platform != beside.Platform {
+		return false
+	}
+	theirs := r.surveys[namesake.Name]
+	if n.HasDataPath || theirs == nil || namesake.Connection.Address() == beside.Connection.Address() {
+		return true
+	}
+	// On the same host, the survey through the other address has found our target as a neighbor.
+	return slices.ContainsFunc(theirs.Neighbors, func(other observe.Neighbor) bool { return other.Name == beside.ManagerName() })
+}
+
+// warning returns false for a former target that the status still lists itself, or that an operator
+// has retired as one that lives on.
+func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (finding.Finding, bool) {
+	label := policies.LabelFor(n.Name)
+	var former record.Watch
+	if _, isInUse := r.byLabel[label]; !isInUse {
+		former = r.watches[label]
+	}
+	add := r.config.HowToAdd(beside)
+	switch {
+	case former.Retired != nil && !former.Retired.KeepsCopies:
+		add = "It was retired as deleted, so first run `mqhk target retire " + label + " --undo`. " + add
+	case former.Retired != nil, former.Managed:
+		return finding.Finding{}, false
+	}
+	f := finding.New(finding.NotConfigured, "the queue manager %s on the same host is not configured, and MQ never removes its log", n.Name)
+	return f.About(n.Name).WithRemedy("%s\nTo leave it alone, add it, and put its name in \"exclude\" in the policy.", add), true
+}
+
+// isLeftAlone reports whether the status omits a target that no task matches. An exclusion in one
+// policy must not hide that another has lost the target, nor hide a log that another target shares.
+func (f *Fleet) isLeftAlone(target mq.Target) bool {
+	if !policies.LeavesAlone(f.config.Policies, target) || f.mayShareLog(target.Name) {
+		return false
+	}
+	runsByTask := f.runsByTask[target.Name]
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(runsByTask)), func(task string) bool {
+		name, _, _ := strings.Cut(task, "/")
+		_, wasLive := runsByTask[task].lostPolicy(task)
+		return wasLive && !slices.ContainsFunc(f.config.Policies, func(p policies.Policy) bool { return p.Name == name && p.Excludes(target) })
+	})
+}
