@@ -166,10 +166,14 @@ func (c checker) checkQuery(language mq.Language, text string) platform.CheckRes
 	}
 }
 
-// denied returns a failure, with the command that makes the user an administrator.
+// denied returns a failure, with the command that makes the user an administrator. mqhk needs none
+// of root's other privileges, so root is told to change the user instead.
 func (c checker) denied(detail string) platform.CheckResult {
-	if c.user.Name == "" || c.user.InGroup(adminGroup) || c.isContainer() {
+	switch {
+	case c.user.Name == "" || c.user.InGroup(adminGroup) || c.isContainer():
 		return platform.No.Result(detail)
+	case c.user.UID == "0":
+		return platform.No.Result(detail + "; run mqhk as the user mqm, not as root")
 	}
 	return platform.No.Result(detail, shellLine("usermod", "-aG", adminGroup, c.user.Name))
 }

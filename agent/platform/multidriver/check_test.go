@@ -127,6 +127,7 @@ func TestCheck(t *testing.T) {
 		{"without chg", platform.ForSave, []string{member, "", "=Manual", "=Archive", status, authorities + "inq\n" + status}, "SET LOG: no, read the: no", joinMqm},
 		{"with chg", platform.ForSave, []string{member, "", "=Manual", "=Archive", status, authorities + "chg\n" + status}, "read the: no", joinMqm},
 		{"images outside mqm", platform.ForImages, []string{member, ""}, "rcdmqimg: no", joinMqm},
+		{"images as root", platform.ForImages, []string{member, "", "uid=1001(mqhk)", "uid=0(root)"}, "rcdmqimg: no", ""},
 		{"restore as another user", platform.ForRestore, nil, "restored extents': no", ""},
 		{"restore as the owner", platform.ForRestore, []string{"uid=1001(mqhk)", "uid=999(mqm)"}, "", ""},
 	} {
