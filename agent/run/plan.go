@@ -48,6 +48,7 @@ type proposal struct {
 // propose observes the target and makes a plan, from the saved plan if there is one. It changes
 // nothing on the target.
 func (r *runner) propose(ctx context.Context, j job, shared *targetState) (p proposal, err error) {
+	defer r.ShowProgress.Wait(j.target.Name, "the queries of task "+j.name(), 0).Finish()
 	ctx = j.expectQueries(ctx)
 	err = shared.observe(ctx, r.envFor(j), j, func(cache *querycache.Cache) (err error) {
 		var snap *snapshot.Snapshot

@@ -94,7 +94,8 @@ type Hooks struct {
 	// such an operation is canceled, it first finishes its current action.
 	BeforeApply func()
 
-	// Progress receives a meter when segments start to be archived, verified or restored.
+	// Progress receives a meter when segments start to be archived, verified or restored, and when
+	// a run waits for a target.
 	Progress progress.Func
 }
 

@@ -17,6 +17,9 @@ import (
 // has two, and a combining accent has none.
 func Width(line string) int { return runewidth.StringWidth(line) }
 
+// Truncate replaces the end of a line with "..." if the line is wider than width.
+func Truncate(line string, width int) string { return runewidth.Truncate(line, width, "...") }
+
 // Layout describes the lines of a wrapped text.
 type Layout struct {
 	Width        int    // of a line, unless a single word is wider

@@ -5,6 +5,7 @@ package progress
 import (
 	"io"
 	"sync/atomic"
+	"time"
 )
 
 // Unit is the unit of a meter's values.
@@ -14,6 +15,7 @@ type Unit int
 const (
 	Bytes Unit = iota
 	Nanoseconds
+	Waiting // nothing is counted; see [Func.Wait]
 )
 
 // Func is called with each new meter. It must not block, and may be called concurrently.
@@ -30,6 +32,17 @@ func (f Func) Start(label string, total int64, unit Unit) *Meter {
 	return m
 }
 
+// Wait is like Start for a step whose length is unknown, such as a command on a target. limit is
+// the time after which the step gives up, or 0 if that is not known.
+func (f Func) Wait(target, subject string, limit time.Duration) *Meter {
+	if f == nil {
+		return nil
+	}
+	m := &Meter{Label: target + ": waiting for " + subject, Total: int64(limit), Unit: Waiting}
+	f(m)
+	return m
+}
+
 // Meter counts the completed part of an operation. It is safe for concurrent use. An
 // operation may update a nil Meter, which has no effect.
 type Meter struct {
@@ -37,8 +50,9 @@ type Meter struct {
 	Total int64
 	Unit  Unit
 
-	done     atomic.Int64
-	finished atomic.Bool
+	done      atomic.Int64
+	finished  atomic.Bool
+	nextCheck atomic.Pointer[time.Time]
 }
 
 // Add counts n more units as done.
@@ -46,6 +60,21 @@ func (m *Meter) Add(n int64) {
 	if m != nil {
 		m.done.Add(n)
 	}
+}
+
+// CheckIn declares that a wait does nothing for the time d, and then checks whether it is over.
+func (m *Meter) CheckIn(d time.Duration) {
+	if m != nil {
+		m.nextCheck.Store(new(time.Now().Add(d)))
+	}
+}
+
+// UntilCheck returns what is left of the time that was last given to [Meter.CheckIn].
+func (m *Meter) UntilCheck() time.Duration {
+	if next := m.nextCheck.Load(); next != nil {
+		return max(time.Until(*next), 0)
+	}
+	return 0
 }
 
 // Finish declares that the operation has ended, successfully or not.

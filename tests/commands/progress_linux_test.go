@@ -16,6 +16,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/testutil/servetest"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
 )
@@ -65,7 +66,7 @@ func (tt terminalTest) onPipe(line string) {
 }
 
 // onTerminal runs a command on a pseudo-terminal and returns its exit status and output.
-// If interrupt is set, it types Ctrl-C when the first bar appears.
+// If interrupt is set, it types Ctrl-C when the first bar appears, or a wait for the next check.
 func (tt terminalTest) onTerminal(line, term string, interrupt bool) (int, string) {
 	tt.Helper()
 	fd, err := unix.Open("/dev/ptmx", unix.O_RDWR|unix.O_NOCTTY|unix.O_NONBLOCK|unix.O_CLOEXEC, 0)
@@ -90,7 +91,7 @@ func (tt terminalTest) onTerminal(line, term string, interrupt bool) (int, strin
 	for buffer := make([]byte, 4096); err == nil; {
 		var n int
 		n, err = keyboard.Read(buffer) // fails once the command has exited
-		if out = append(out, buffer[:n]...); interrupt && bytes.Contains(out, []byte("ETA")) {
+		if out = append(out, buffer[:n]...); interrupt && (bytes.Contains(out, []byte("ETA")) || bytes.Contains(out, []byte(", check in"))) {
 			interrupt = false
 			keyboard.WriteString("\x03")
 		}
@@ -184,4 +185,38 @@ func TestProgressBarsEndAfterFailureAndInterrupt(t *testing.T) {
 	tt.expectBar("run --policy fast-startup --apply --log-level info", "archiving QM1", false, harness.ExitFailed,
 		`\A\S+ WRN action .*outcome=failed .*\n(\S+ WRN actions? .*skipped.*\n){1,2}\S+ INF plan executed`)
 	tt.expectBar("sim advance 10000h", "simulating", true, harness.ExitInterrupted, `\A(\^C)?mqhk: interrupted$`)
+}
+
+// A structure backup goes on after its command has been accepted. The terminal says so meanwhile.
+func TestWaitIsShown(t *testing.T) {
+	testrun.Integration(t)
+	t.Parallel()
+	tt := terminalTest{t, t.TempDir()}
+	server := servetest.Start(t, servetest.NewEstate(t))
+	harness.WriteFile(t, filepath.Join(tt.dir, "mqhk.d", "site.hcl"), fmt.Sprintf(`sharing_group "QSG1" {
+  members              = ["QM01", "QM02", "QMBK"]
+  backup_queue_manager = "QMBK"
+  zone                 = "Europe/Berlin"
+  connection "mqweb" {
+    url      = %q
+    user     = %q
+    password = file(%q)
+    ca_file  = %q
+  }
+}
+policy "backups" {
+  mode = "apply"
+  task "cfbackup" "structures" { targets = ["zos/QSG1"] }
+}
+`, server.URL, server.User, server.PasswordFile, server.CAFile))
+	tt.onPipe("run --fail-on never")
+
+	status, out := tt.onTerminal("run --apply", "xterm", true)
+	want := regexp.MustCompile(`QSG1: waiting for BACKUP CFSTRUCT\(.*: \d+s \(max \w+\), check in \d+s`)
+	if status != harness.ExitInterrupted || !want.MatchString(out) {
+		t.Errorf("exit status %d, want an interrupt after %q:\n%q", status, want, out)
+	}
+	if text := screen(out); strings.Contains(text, ", check in") {
+		t.Errorf("the wait is still on the screen:\n%s", text)
+	}
 }

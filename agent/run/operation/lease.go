@@ -133,6 +133,7 @@ func (l *Lock) Unlock(ctx context.Context, outcome record.Outcome) {
 func (e Env) WaitForTurn(ctx context.Context, machine, target string) (*Lease, error) {
 	const firstDelay, maxDelay = 20 * time.Millisecond, time.Second
 	claim := ledger.ScheduledRun{Target: "host:" + machine, Task: "disk space"} // no target has such a name
+	defer e.ShowProgress.Wait(target, "another queue manager that needs disk space", 0).Finish()
 	for delay := firstDelay; ; delay = min(2*delay, maxDelay) {
 		lease, err := e.AcquireLease(ctx, claim)
 		held, isHeld := errors.AsType[*ledger.LeaseHeldError](err)

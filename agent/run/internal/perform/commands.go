@@ -16,6 +16,7 @@ import (
 	"github.com/mqhk/mqhk/core/classify"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -131,7 +132,10 @@ func (c *commands) sendAndConfirm(ctx context.Context, command sentCommand) (Res
 		if result.State != sdk.Retry {
 			return result, nil
 		}
-		if err := c.waitToPoll(ctx, min(result.PollAfter, command.timeout())); err != nil {
+		meter := c.showWait("another try of "+command.Command.Text, 0)
+		err = c.waitToPoll(ctx, meter, min(result.PollAfter, command.timeout()))
+		meter.Finish()
+		if err != nil {
 			return resultf(sdk.Failed, "%v before it could be sent again: %s", err, result.Evidence), nil
 		}
 	}
@@ -142,6 +146,7 @@ func (c *commands) sendAndConfirm(ctx context.Context, command sentCommand) (Res
 // timeout ends the command. When the grace period after a signal is over, do leaves it running, and returns
 // [operation.ErrGraceOver].
 func (c *commands) do(ctx context.Context, command sentCommand) (sdk.Result, error) {
+	defer c.showWait(command.Command.Text, command.timeout()).Finish()
 	var reply sdk.Result
 	ended := make(chan error, 1)
 	writer := c.writer
@@ -207,11 +212,14 @@ func (c *commands) confirmKilled(ctx context.Context, command sentCommand, reply
 // poll asks the plugin until a command is no longer pending, or its timeout expires.
 func (c *commands) poll(ctx context.Context, command sentCommand, reply sdk.Result) Result {
 	timeout := command.timeout()
-	deadline := c.now().Add(timeout)
+	limit := timeout
 	mayShowLater := reply.State == sdk.Done && command.ConfirmWait > 0
 	if mayShowLater {
-		deadline = c.now().Add(min(command.ConfirmWait, timeout))
+		limit = min(command.ConfirmWait, timeout)
 	}
+	deadline := c.now().Add(limit)
+	meter := c.showWait(command.Command.Text, limit)
+	defer meter.Finish()
 	for isFirst := true; ; isFirst = false {
 		effect, err := c.confirmOnce(ctx, command.Action, timeout)
 		if reply.State == sdk.Done && (err != nil || effect.State == sdk.Unknown) { // one query that fails is no reason for an alarm
@@ -233,7 +241,7 @@ func (c *commands) poll(ctx context.Context, command sentCommand, reply sdk.Resu
 		case isFirst && !mayShowLater:
 			c.Env.Log.InfoContext(ctx, "waiting for a pending command", "target", c.name(), "command", command.Command.Text, "for", timeout, "reply", reply.Evidence)
 		}
-		if err := c.waitToPoll(ctx, min(effect.PollAfter, deadline.Sub(c.now()))); err != nil { // the last check is at the deadline
+		if err := c.waitToPoll(ctx, meter, min(effect.PollAfter, deadline.Sub(c.now()))); err != nil { // the last check is at the deadline
 			return resultf(sdk.Unknown, "%v while it was pending: %s", err, effect.Evidence)
 		}
 	}
@@ -268,11 +276,13 @@ var errWaitInterrupted = errors.New("interrupted")
 
 // waitToPoll waits for at least minPollInterval. A simulator completes its background work once a
 // minute, so it is not asked more often.
-func (c *commands) waitToPoll(ctx context.Context, d time.Duration) error {
+func (c *commands) waitToPoll(ctx context.Context, meter *progress.Meter, d time.Duration) error {
 	if connect.ClockOf(c.writer) != nil {
 		return c.wait(ctx, max(d, time.Minute))
 	}
-	return c.wait(ctx, max(d, minPollInterval))
+	d = max(d, minPollInterval)
+	meter.CheckIn(d)
+	return c.wait(ctx, d)
 }
 
 // wait sleeps, or advances the clock of a simulated target.

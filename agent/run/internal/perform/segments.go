@@ -267,6 +267,7 @@ func (s *segments) remove(ctx context.Context, log *observedLog, permit guard.Pe
 	}
 	callCtx, cancel := s.removalContext(ctx, timeout, len(removals))
 	defer cancel()
+	defer s.showWait("the deletion of "+s.Task.Target.Platform.CountSegments(len(removals)), 0).Finish()
 
 	remover := connect.BatchRemoverOf(s.writer)
 	if remover == nil {

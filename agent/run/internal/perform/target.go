@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/plaintext"
+	"github.com/mqhk/mqhk/internal/progress"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -40,6 +41,11 @@ type target struct {
 }
 
 func (t *target) name() string { return t.Task.Target.Name }
+
+// showWait shows on a terminal that the task waits for something; see [progress.Func.Wait].
+func (t *target) showWait(subject string, limit time.Duration) *progress.Meter {
+	return t.Env.ShowProgress.Wait(t.name(), subject, limit)
+}
 
 func (t *target) openWriter(ctx context.Context) error {
 	if t.writer != nil {
@@ -153,6 +159,7 @@ func (t *target) takeSnapshot(ctx context.Context) (snapshot.Snapshot, error) {
 	defer t.Lock.Watch.Check(ctx)
 	ctx, cancel := context.WithTimeout(ctx, operation.ObserveTimeout)
 	defer cancel()
+	defer t.showWait("the state of its log", operation.ObserveTimeout).Finish()
 	return t.Env.Snapshot(ctx, t.Task.Target, t.Task.Constraints[0].Retention())
 }
 
@@ -174,6 +181,7 @@ func (t *target) waitForCommands(ctx context.Context) {
 		return
 	}
 	t.Env.Log.InfoContext(ctx, "waiting for the commands of another task", "target", t.name())
+	defer t.showWait("the commands of another task", maxCommandWait).Finish()
 	ctx, cancel := context.WithTimeout(ctx, maxCommandWait)
 	defer cancel()
 	for t.isBusy(ctx, operation.CommandTask) {

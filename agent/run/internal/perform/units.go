@@ -74,6 +74,7 @@ func (c *commands) sendBesideUnits(ctx context.Context, action sdk.Action, units
 // waitForUnits returns "" as soon as no unit of work that is at risk has lasted from one look to the
 // next. If one still does after maxUnitWait, it says why that unit could be rolled back.
 func (c *commands) waitForUnits(ctx context.Context, action sdk.Action, units platform.UnitReader) (risk string, err error) {
+	defer c.showWait("open units of work to end", maxUnitWait).Finish()
 	look := func() (open []observe.OpenUnit, err error) {
 		err = c.query(ctx, func(ctx context.Context, querier mq.Querier) (err error) {
 			open, err = units.OpenUnits(ctx, querier, c.Task.Target, action.LogWrite)

@@ -42,6 +42,9 @@ An apply may do more than the actions of its plan. For example, it deletes the l
 its media images have made unneeded. The column AFTERWARDS marks those segments, and
 figures that include them say "up to".
 
+With --format markdown or html, the report has the summary, the problems and all
+changes. Add --verbose for the recovery points and the log that is kept.
+
 With -o, the plan is also saved in a file for review. You can then apply that plan
 once, within a day, with "mqhk run --plan FILE --apply". Only such a plan is binding.
 If the plan has nothing to do, no file is written, and the exit status is 1. A
@@ -80,7 +83,8 @@ func (a *app) plan(ctx context.Context, opts planOptions) error {
 	if err != nil {
 		return err
 	}
-	record, err := a.Service().Plan(ctx, service.PlanRequest{Selection: opts.Selection, BytesToFree: bytesToFree, SaveTo: opts.output})
+	request := service.PlanRequest{Selection: opts.Selection, BytesToFree: bytesToFree, SaveTo: opts.output}
+	record, err := cliutil.WithProgress(a.App, func(s *service.Service) (record.Record, error) { return s.Plan(ctx, request) })
 	// The report is still printed after two kinds of error: a plugin failed, in which
 	// case the report shows the error of each target; or -o was given but the plan has no
 	// actions to save.

@@ -11,6 +11,7 @@ import (
 	"github.com/vbauerster/mpb/v8/decor"
 
 	"github.com/mqhk/mqhk/agent/service"
+	"github.com/mqhk/mqhk/internal/columns"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/progress"
@@ -47,6 +48,9 @@ func WithProgress[T any](a *App, operation func(*service.Service) (T, error)) (T
 
 // refreshInterval is the time between two updates of the bars.
 const refreshInterval = 100 * time.Millisecond
+
+// waitDelay is how long a wait lasts before it is shown. Most end sooner, and would only flicker.
+const waitDelay = time.Second
 
 // progressBars draws meters on a terminal. From the first meter until stop, only its own
 // goroutine writes to the terminal, and show and Write only add to queues. A terminal that
@@ -107,7 +111,7 @@ func (p *progressBars) stop() {
 func (p *progressBars) draw(stopping <-chan struct{}) {
 	ticker := time.NewTicker(refreshInterval)
 	defer ticker.Stop()
-	display := barDisplay{out: p.out, bars: make(map[*progress.Meter]*mpb.Bar)}
+	display := barDisplay{out: p.out, bars: make(map[*progress.Meter]*mpb.Bar), waits: make(map[*progress.Meter]time.Time)}
 	for last := false; ; {
 		p.mu.Lock()
 		meters := p.meters
@@ -135,24 +139,45 @@ func (p *progressBars) draw(stopping <-chan struct{}) {
 type barDisplay struct {
 	out  io.Writer
 	bars map[*progress.Meter]*mpb.Bar
+	// waits has the start of each wait that is not shown yet.
+	waits map[*progress.Meter]time.Time
 	// container is nil while there are no bars. mpb writes log lines with the next frame,
 	// and would lose them if it were shut down with no bar left to draw.
 	container *mpb.Progress
 }
 
 func (d *barDisplay) add(m *progress.Meter) {
+	started := time.Now()
+	if m.Unit == progress.Waiting {
+		d.waits[m] = started
+		return
+	}
+	// With a total of 0, mpb leaves it to update to end the bar.
+	bar := d.openContainer().AddBar(0,
+		mpb.PrependDecorators(decor.Name(plaintext.Escape(m.Label), decor.WCSyncWidthR)),
+		mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return formatProgress(m, s.Current, time.Since(started)) })))
+	bar.SetTotal(m.Total, false)
+	d.bars[m] = bar
+}
+
+// addWait adds a line of text in place of a bar.
+func (d *barDisplay) addWait(m *progress.Meter, started time.Time) {
+	line := mpb.BarFillerFunc(func(w io.Writer, s decor.Statistics) error {
+		_, err := io.WriteString(w, formatWait(m, time.Since(started), s.AvailableWidth))
+		return err
+	})
+	if bar, err := d.openContainer().Add(0, line, mpb.BarFillerTrim()); err == nil { // an open container accepts every bar
+		d.bars[m] = bar
+	}
+}
+
+func (d *barDisplay) openContainer() *mpb.Progress {
 	if d.container == nil {
 		// The last column stays empty, because some terminals wrap a full line.
 		d.container = mpb.New(mpb.WithOutput(frameWriter{d.out}), mpb.ForceTTY(), mpb.WithAutoRefresh(),
 			mpb.WithWidth(min(cmp.Or(terminalWidth(d.out), 80), 100)-1), mpb.WithRefreshRate(refreshInterval))
 	}
-	started := time.Now()
-	// With a total of 0, mpb leaves it to update to end the bar.
-	bar := d.container.AddBar(0,
-		mpb.PrependDecorators(decor.Name(plaintext.Escape(m.Label), decor.WCSyncWidthR)),
-		mpb.AppendDecorators(decor.Any(func(s decor.Statistics) string { return formatProgress(m, s.Current, time.Since(started)) })))
-	bar.SetTotal(m.Total, false)
-	d.bars[m] = bar
+	return d.container
 }
 
 func (d *barDisplay) writeLog(lines []byte) {
@@ -167,6 +192,14 @@ func (d *barDisplay) writeLog(lines []byte) {
 
 // update copies the meters' values to their bars, and removes the bars of finished meters.
 func (d *barDisplay) update(removeAll bool) {
+	for m, started := range d.waits {
+		if _, finished := m.State(); finished || removeAll {
+			delete(d.waits, m)
+		} else if time.Since(started) >= waitDelay {
+			delete(d.waits, m)
+			d.addWait(m, started)
+		}
+	}
 	for m, bar := range d.bars {
 		done, finished := m.State()
 		bar.SetCurrent(done)
@@ -207,4 +240,17 @@ func formatProgress(m *progress.Meter, done int64, elapsed time.Duration) string
 		eta = (time.Duration(seconds+0.5) * time.Second).String()
 	}
 	return fmt.Sprintf("%9s / %s %11s  ETA %-6s", format(done), format(m.Total), rate, eta)
+}
+
+// formatWait returns a line such as "QSG1: waiting for BACKUP CFSTRUCT(APP1): 12s (max 30m),
+// check in 18s". If that is wider than width, it shortens the label, so that the times remain.
+func formatWait(m *progress.Meter, elapsed time.Duration, width int) string {
+	times := ": " + elapsed.Truncate(time.Second).String()
+	if m.Total > 0 {
+		times += " (max " + humanize.Duration(time.Duration(m.Total)) + ")"
+	}
+	if next := m.UntilCheck().Round(time.Second); next > 0 {
+		times += ", check in " + next.String()
+	}
+	return columns.Truncate(plaintext.Escape(m.Label), width-len(times)) + times
 }

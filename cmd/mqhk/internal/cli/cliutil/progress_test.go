@@ -53,6 +53,18 @@ func TestProgressWithStoppedTerminal(t *testing.T) {
 	}
 }
 
+func TestFormatWait(t *testing.T) {
+	meter := progress.Func(func(*progress.Meter) {}).Wait("QSG1", "BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK)", time.Hour)
+	for width, want := range map[int]string{
+		79: "QSG1: waiting for BACKUP CFSTRUCT(APP1) CMDSCOPE(QMBK): 12s (max 1h)",
+		45: "QSG1: waiting for BACKUP CFS...: 12s (max 1h)",
+	} {
+		if got := formatWait(meter, 12500*time.Millisecond, width); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
 func TestFormatProgress(t *testing.T) {
 	for _, test := range []struct {
 		meter *progress.Meter
