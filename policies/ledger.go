@@ -8,6 +8,7 @@ import (
 	"github.com/hashicorp/hcl/v2/hclsyntax"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/spelling"
 )
 
 // Ledger is the ledger block. The zero value selects the SQLite ledger in the state
@@ -98,6 +99,6 @@ func mentionsLedger(s *source) bool {
 
 // mayHideLedger reports whether the type of a block, or of one inside it, resembles "ledger".
 func mayHideLedger(raw *hclsyntax.Block) bool {
-	_, similar := closestWord(raw.Type, []string{"ledger"})
+	similar := len(spelling.Nearest(raw.Type, []string{"ledger"})) > 0
 	return similar || slices.ContainsFunc(raw.Body.Blocks, mayHideLedger)
 }

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/spelling"
 )
 
 func (r *reader) readPolicy(b *block) {
@@ -145,7 +146,7 @@ func (r *reader) checkPlugin(name string, at Position) {
 		return
 	}
 	hint := suggest(name, names)
-	if _, isTypo := closestWord(name, names); !isTypo {
+	if len(spelling.Nearest(name, names)) == 0 {
 		hint += "; a third-party plugin must be listed in " + LockName + ": mqhk plugin lock " + name
 	}
 	r.diags.add(at, fmt.Sprintf("unknown plugin %q", name), "%s", hint)

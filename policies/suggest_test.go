@@ -19,7 +19,4 @@ func TestSuggest(t *testing.T) {
 	if got := suggest("x", nil); got != "none is defined" {
 		t.Errorf("suggest without candidates: %q", got)
 	}
-	if n := editDistance("ab", "ba"); n != 1 {
-		t.Errorf("distance of a swap is %d, want 1", n)
-	}
 }

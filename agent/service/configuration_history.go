@@ -51,7 +51,8 @@ func (s *Service) OpenConfigurationHistory(ctx context.Context, filter Configura
 	}
 	if sess.target.Name == "" && !found && len(h.Problems) == 0 {
 		sess.close()
-		return nil, InvalidErrorf("%q is not a configured target, and no store has its configuration; mqhk status lists the targets", filter.Target)
+		return nil, InvalidErrorf("%q is not a configured target, and no store has its configuration; %s", filter.Target,
+			cmp.Or(suggestTarget(filter.Target, configuredTargetList(sess.Config)), "mqhk status lists the targets"))
 	}
 	return &ConfigurationHistory{h, sess}, nil
 }

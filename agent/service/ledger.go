@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -175,6 +176,9 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]history.
 	if errors.Is(err, ledger.ErrNotExist) {
 		return nil, nil
 	}
+	if len(runs) == 0 {
+		s.warnIfUnknown(ctx, filter.Target)
+	}
 	return runs, err
 }
 
@@ -187,6 +191,9 @@ func (s *Service) HistoryWithoutIdle(ctx context.Context, filter ledger.Filter) 
 	})
 	if errors.Is(err, ledger.ErrNotExist) {
 		return nil, 0, nil
+	}
+	if len(runs)+idle == 0 {
+		s.warnIfUnknown(ctx, filter.Target)
 	}
 	return runs, idle, err
 }
@@ -209,7 +216,7 @@ func (s *Service) HistoryTargets(ctx context.Context, patterns []string) ([]stri
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 {
-			return nil, InvalidErrorf("no such run or target: %q matches none of %s", pattern, mq.JoinTargets(all))
+			return nil, InvalidErrorf("no such run or target: %w", &UnknownTargetError{pattern, all})
 		}
 		for _, t := range matched {
 			names = appendNew(names, t.Name)
@@ -259,7 +266,8 @@ func (s *Service) Deletions(ctx context.Context, filter ledger.Filter) (ledger.D
 			return ledger.DeletionList{}, err
 		}
 		if filter.Target != "" && len(runs) == 0 {
-			return ledger.DeletionList{}, InvalidErrorf("the ledger in %s has no target %q; mqhk history lists the targets", l.Location(), filter.Target)
+			return ledger.DeletionList{}, InvalidErrorf("the ledger in %s has no target %q; %s", l.Location(), filter.Target,
+				cmp.Or(suggestRecordedTarget(ctx, l, filter.Target), "mqhk history lists the targets"))
 		}
 		return l.Deletions(ctx, filter)
 	})

@@ -144,7 +144,8 @@ func (s *Session) findRetiree(ctx context.Context, name string) (retiree, error)
 		return retiree{}, ClassifyLedgerError(err)
 	}
 	if watch.Target == "" {
-		return retiree{}, InvalidErrorf("the ledger in %s has no target %q; mqhk status lists the targets", l.Location(), name)
+		return retiree{}, InvalidErrorf("the ledger in %s has no target %q; %s", l.Location(), name,
+			cmp.Or(suggestRecordedTarget(ctx, l, name), "mqhk status lists the targets"))
 	}
 	found := retiree{estate: watch.Estate}
 	if t, ok := s.Config.Target(name); ok && t.Connection != nil {

@@ -74,11 +74,7 @@ func (s *Session) resolveTargets(ctx context.Context, config *policies.Configura
 
 // FindTarget returns the one configured target that a value of --target selects.
 func FindTarget(config *policies.Configuration, pattern string) (mq.Target, error) {
-	var all []mq.Target
-	for _, t := range config.Targets {
-		all = append(all, t.Target)
-	}
-	selected, err := selectTargets(all, []string{pattern})
+	selected, err := selectTargets(configuredTargetList(config), []string{pattern})
 	if err != nil {
 		return mq.Target{}, InvalidError(err)
 	}
@@ -86,6 +82,14 @@ func FindTarget(config *policies.Configuration, pattern string) (mq.Target, erro
 		return mq.Target{}, InvalidErrorf("this command needs one target: name one of %s", mq.JoinTargets(selected))
 	}
 	return selected[0], nil
+}
+
+func configuredTargetList(config *policies.Configuration) []mq.Target {
+	var all []mq.Target
+	for _, t := range config.Targets {
+		all = append(all, t.Target)
+	}
+	return all
 }
 
 // connector sets up the connection of a target.
@@ -100,7 +104,7 @@ func selectTargets(all []mq.Target, patterns []string) (selected []mq.Target, er
 	for _, pattern := range patterns {
 		matched := matchTargets(all, pattern)
 		if len(matched) == 0 && err == nil {
-			err = selectionError{fmt.Errorf("--target %q matches none of %s", pattern, mq.JoinTargets(all))}
+			err = selectionError{fmt.Errorf("target %w", &UnknownTargetError{pattern, all})}
 		}
 		selected = append(selected, matched...)
 	}

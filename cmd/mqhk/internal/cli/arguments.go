@@ -1,14 +1,19 @@
 package cli
 
 import (
+	"cmp"
+	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"github.com/mqhk/mqhk/agent/service"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/spelling"
 )
 
 // explainArguments replaces cobra's errors about the arguments of a command and its subcommands,
@@ -25,8 +30,68 @@ func explainArguments(cmd *cobra.Command) {
 		if validate(cmd, args) == nil {
 			return checkRequiredFlags(cmd)
 		}
-		return cliutil.Usagef("%s; see %s --help", argumentProblem(cmd, args, validate), cmd.CommandPath())
+		return usageError(cmd, argumentProblem(cmd, args, validate), suggestCommand(cmd))
 	}
+}
+
+// usageError ends a problem with a suggestion or, if that is empty, with a reference to the help.
+func usageError(cmd *cobra.Command, problem, suggestion string) error {
+	return cliutil.Usagef("%s; %s", problem, cmp.Or(suggestion, "see "+cmd.CommandPath()+" --help"))
+}
+
+// explainFlagError suggests a correction for an unknown flag. cobra reads the flags before the
+// arguments, so the cause can also be the mistyped name of the command that has the flag.
+func explainFlagError(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*pflag.NotExistError](err)
+	if !ok {
+		return err
+	}
+	args := cmd.Flags().Args() // those before the flag
+	suggestion := suggestCommand(cmd)
+	if suggestion != "" || cmd.HasSubCommands() && len(args) > 0 && argumentName(cmd, 0) == "" {
+		return usageError(cmd, fmt.Sprintf("unknown command %q", args[0]), suggestion)
+	}
+	var names []string
+	cmd.Flags().VisitAll(func(flag *pflag.Flag) {
+		if !flag.Hidden {
+			names = append(names, flag.Name)
+		}
+	})
+	word := cmp.Or(unknown.GetSpecifiedShortnames(), unknown.GetSpecifiedName()) // as in -apply
+	found := spelling.Candidates(word, names)
+	for i, name := range found {
+		found[i] = "--" + name
+	}
+	return usageError(cmd, err.Error(), spelling.Ask(found))
+}
+
+// suggestCommand suggests the subcommands that the first argument of cmd may have meant, or returns "".
+func suggestCommand(cmd *cobra.Command) string {
+	word := cmd.Flags().Arg(0)
+	var names, nested []string
+	for _, sub := range cmd.Commands() {
+		if sub.Hidden {
+			continue
+		}
+		names = append(names, sub.Name())
+		if slices.ContainsFunc(sub.Commands(), func(c *cobra.Command) bool { return c.Name() == word && !isUnder(c, "sim") }) {
+			nested = append(nested, sub.Name()+" "+word) // as in "mqhk restore"
+		}
+	}
+	return cmp.Or(spelling.Suggest(word, names), spelling.Ask(nested))
+}
+
+// explainUnknownTarget adds a suggestion to the error of a command that has both targets and
+// subcommands, such as "mqhk history verfy".
+func explainUnknownTarget(cmd *cobra.Command, err error) error {
+	unknown, ok := errors.AsType[*service.UnknownTargetError](err)
+	if !ok || unknown.Pattern != cmd.Flags().Arg(0) {
+		return err
+	}
+	if suggestion := suggestCommand(cmd); suggestion != "" {
+		return usageError(cmd, fmt.Sprintf("unknown command or target %q", unknown.Pattern), suggestion)
+	}
+	return err
 }
 
 func checkRequiredFlags(cmd *cobra.Command) error {
@@ -37,7 +102,7 @@ func checkRequiredFlags(cmd *cobra.Command) error {
 		}
 	})
 	if len(missing) > 0 {
-		return cliutil.Usagef("this command needs %s; see %s --help", humanize.List(missing), cmd.CommandPath())
+		return usageError(cmd, "this command needs "+humanize.List(missing), suggestCommand(cmd))
 	}
 	return nil
 }
@@ -49,6 +114,8 @@ func argumentProblem(cmd *cobra.Command, args []string, validate cobra.Positiona
 		accepted--
 	}
 	switch {
+	case suggestCommand(cmd) != "":
+		return fmt.Sprintf("unknown command %q", args[0])
 	case accepted < 0:
 		return "an argument is missing: write " + usage
 	case accepted > 0:

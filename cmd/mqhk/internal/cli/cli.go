@@ -94,7 +94,7 @@ func (a *app) execute(ctx context.Context, args []string, stdin io.Reader) error
 	cmd, err := root.ExecuteContextC(ctx)
 	_, supportsNagios := cmd.Annotations[annotationNagios]
 	a.isNagiosCheck = supportsNagios && asksForNagios(args)
-	return err
+	return explainUnknownTarget(cmd, err)
 }
 
 // executeNested runs another command line in this process and returns its exit code.
@@ -167,9 +167,10 @@ on any machine. Then run "mqhk plan", which changes nothing.
 		"output `FORMAT`: text or json; for plans and runs also markdown, html or script (IBM i and z/OS); for deletions also csv; for the status also nagios")
 	flags.StringVar(&a.logLevel, "log-level", "", "minimum log `LEVEL`: debug, info, warn or error (default warn for plan, run and history, else info)")
 	flags.StringVar(&a.logFormat, "log-format", "tint", "log `FORMAT`: tint (human-readable) or json")
-	_ = root.RegisterFlagCompletionFunc("format", completeFormats) // fails only for an unknown flag
 	a.addCommands(root)
 	explainArguments(root)
+	root.SetFlagErrorFunc(explainFlagError)
+	a.addCompletions(root)
 	return root
 }
 
@@ -202,21 +203,6 @@ const annotationReport = "reported"
 
 // annotationCSV marks the commands that support the format csv.
 const annotationCSV = "csv"
-
-// completeFormats is the shell completion function for --format.
-func completeFormats(cmd *cobra.Command, _ []string, _ string) ([]string, cobra.ShellCompDirective) {
-	formats := []string{"text", "json"}
-	if _, ok := cmd.Annotations[annotationReport]; ok {
-		formats = append(formats, "markdown", "html", "script")
-	}
-	if _, ok := cmd.Annotations[annotationCSV]; ok {
-		formats = append(formats, "csv")
-	}
-	if _, ok := cmd.Annotations[annotationNagios]; ok {
-		formats = append(formats, formatNagios)
-	}
-	return formats, cobra.ShellCompDirectiveNoFileComp
-}
 
 // setUpLog creates the logger from --log-level and --log-format. The log goes to standard
 // error, results to standard output.

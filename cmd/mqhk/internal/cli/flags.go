@@ -21,12 +21,8 @@ func addSourceFlags(cmd *cobra.Command, source *service.Source, transcriptUsage 
 	cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
 }
 
-// addPolicyFlag adds --policy, with completion of policy names.
-func (a *app) addPolicyFlag(cmd *cobra.Command, names *[]string) {
+func (*app) addPolicyFlag(cmd *cobra.Command, names *[]string) {
 	cmd.Flags().StringArrayVar(names, "policy", nil, "policy `NAME|FILE`; repeatable (default the configuration's policies, else for a dry run the bundled ones)")
-	_ = cmd.RegisterFlagCompletionFunc("policy", func(*cobra.Command, []string, string) ([]string, cobra.ShellCompDirective) {
-		return a.policyNames(), cobra.ShellCompDirectiveDefault
-	}) // fails only for an unknown flag
 }
 
 func addTargetFlag(cmd *cobra.Command, patterns *[]string) {

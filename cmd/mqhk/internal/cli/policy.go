@@ -63,19 +63,6 @@ a policy, or a file that contains one policy.`,
 	return cmd
 }
 
-// policyNames returns the policy names for shell completion, or nil if the configuration
-// is invalid.
-func (a *app) policyNames() []string {
-	if a.Service().CheckConfigUser() != nil { // the bundled policies remain
-		a.Package.OnlyIfNamed = true
-	}
-	configuration, err := a.Service().LoadConfig()
-	if err != nil {
-		return nil
-	}
-	return policies.Names(configuration.Policies)
-}
-
 func (a *app) policyShow(ctx context.Context, names []string, all bool) error {
 	configuration, err := a.Service().LoadConfig()
 	if err != nil {
