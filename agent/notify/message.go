@@ -274,7 +274,7 @@ func (m *Message) attachReports(ctx context.Context, l *ledger.Ledger) error {
 		}
 		var page bytes.Buffer
 		if err == nil {
-			err = report.Write(&page, rec.Only(r.target), report.Options{Format: report.HTML})
+			err = report.Write(&page, rec.Only(r.target), report.Options{Format: report.HTML, Verbose: true})
 		}
 		if err != nil {
 			return err

@@ -196,9 +196,6 @@ type Target struct {
 
 	// NeedsFirstRun is set in a plan that is not recorded, if an apply would only be a dry run.
 	NeedsFirstRun bool `json:"-"`
-	// ModeInstructions say how to let a task in mode plan do its work on this target; see
-	// finding.Paragraphs. They are set only in the result of a manual run, and are not stored.
-	ModeInstructions string `json:"-"`
 }
 
 // IsCircular reports whether the task has found a circular log.

@@ -20,7 +20,7 @@ func TestBrowser(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "report.html")
 	b := browser.Start(t, "file://"+file)
 	open := func(rec record.Record) {
-		b.Check(os.WriteFile(file, []byte(render(t, rec, Options{Format: HTML})), 0o600))
+		b.Check(os.WriteFile(file, []byte(render(t, rec, Options{Format: HTML, Verbose: true})), 0o600))
 		b.Do(chromedp.Navigate("file://" + file))
 	}
 	const listed = `shown("#fleet tbody a").map((e) => e.textContent)`

@@ -81,7 +81,8 @@ func executeTemplate(name string, data any) (template.HTML, error) {
 // htmlPage is the data of the template "page".
 type htmlPage struct {
 	Run                  record.Run
-	DryRun               bool
+	DryRun, IsVerbose    bool
+	CitesManual          bool
 	Title, Mode, Outcome string
 	Banner               cell
 	Announcements        []string
@@ -92,9 +93,10 @@ type htmlPage struct {
 	Problems             []problem
 	Sections             []template.HTML   // rendered from the template "target"
 	Anchors              map[string]string // ID of the section, by target and by label of a row
-	Omitted              int               // targets without a section
+	Omitted              int               // targets whose sections do not fit
 	RunInfo              document
-	SimulatedTime        string // see [record.Record.SimulatedTime]
+	UsableBackups        document // if IsVerbose is set, the sections have them
+	SimulatedTime        string   // see [record.Record.SimulatedTime]
 }
 
 // Time returns when the run started or, if all its targets are simulated, the simulator's time,
@@ -104,6 +106,14 @@ func (p htmlPage) Time() string {
 		return p.SimulatedTime + " (simulated)"
 	}
 	return p.Run.Started
+}
+
+// SectionsTitle says what the sections of the targets contain.
+func (p htmlPage) SectionsTitle() string {
+	if p.IsVerbose {
+		return "Details"
+	}
+	return "Changes"
 }
 
 // NumberLabels returns the headings of [fleetRow.Numbers].
@@ -152,22 +162,27 @@ type taskSection struct {
 // alone is larger.
 func renderHTML(o overview, options Options, maxSize int) (string, error) {
 	page := newHTMLPage(o, options)
-	for i, t := range o.targets {
-		page.Anchors[t.name] = "t" + strconv.Itoa(i+1)
-		for _, r := range t.rows {
-			page.Anchors[r.label()] = page.Anchors[t.name]
-		}
+	groups := slices.Collect(slices.Chunk(o.targets, 1)) // each has one section
+	build := func(alike []target, id string) targetSection { return o.section(alike[0], id) }
+	if !page.IsVerbose {
+		groups = o.changedTargets()
+		build = o.changeSection
 	}
-	page.Omitted = len(o.targets)
+	for i, alike := range groups {
+		for _, name := range anchorNames(alike) {
+			page.Anchors[name] = "t" + strconv.Itoa(i+1)
+		}
+		page.Omitted += len(alike)
+	}
 	frame, err := executeTemplate("page", page)
 	if err != nil {
 		return "", err
 	}
 	room := maxSize - len(frame)
-	for _, t := range o.targets {
+	for _, alike := range groups {
 		var section template.HTML
 		if room >= 0 {
-			section, err = executeTemplate("target", o.section(t, page.Anchors[t.name]))
+			section, err = executeTemplate("target", build(alike, page.Anchors[alike[0].name]))
 			if err != nil {
 				return "", err
 			}
@@ -175,16 +190,27 @@ func renderHTML(o overview, options Options, maxSize int) (string, error) {
 		room -= len(section)
 		if room >= 0 {
 			page.Sections = append(page.Sections, section)
-			page.Omitted--
+			page.Omitted -= len(alike)
 			continue
 		}
-		delete(page.Anchors, t.name)
-		for _, r := range t.rows {
-			delete(page.Anchors, r.label())
+		for _, name := range anchorNames(alike) {
+			delete(page.Anchors, name)
 		}
 	}
 	html, err := executeTemplate("page", page)
 	return string(html), err
+}
+
+// anchorNames returns the keys of [htmlPage.Anchors] that lead to the section of some targets.
+func anchorNames(targets []target) []string {
+	var names []string
+	for _, t := range targets {
+		names = append(names, t.name)
+		for _, r := range t.rows {
+			names = append(names, r.label())
+		}
+	}
+	return names
 }
 
 // newHTMLPage returns the page without the sections of the targets.
@@ -198,7 +224,15 @@ func newHTMLPage(o overview, options Options) htmlPage {
 	if len(o.targets) == 1 {
 		p.Title = o.targets[0].name
 	}
-	addRunInfo(&p.RunInfo, o.Run)
+	p.IsVerbose = options.Verbose || isOperation(o.Run)
+	p.CitesManual = p.IsVerbose || slices.ContainsFunc(p.Problems, func(p problem) bool { return CitesManual(p.Remedy) }) ||
+		slices.ContainsFunc(o.Targets, func(t record.Target) bool { return t.Reclaim != nil })
+	if p.IsVerbose {
+		addRunInfo(&p.RunInfo, o.Run)
+	} else {
+		addShortRunInfo(&p.RunInfo, o.Record)
+		o.addUsableBackups(&p.UsableBackups, o.targets...)
+	}
 	if !o.hasCounts() || len(o.Targets) == 0 {
 		return p
 	}
@@ -356,7 +390,8 @@ func (o overview) section(t target, id string) targetSection {
 		first := g.Plans[max(slices.IndexFunc(g.Plans, func(p record.Target) bool { return p.Error == "" }), 0)]
 		task := taskSection{Title: joinTexts(", policy ", "Task "+cmp.Or(first.Task, o.Run.Mode), strings.Join(policyNames(g.Plans), ", "))}
 		d := &task.Blocks
-		addCharts(d, g, first)
+		addTimelines(d, g, first)
+		addCharts(d, first)
 		switch {
 		case !o.hasCounts():
 			d.addTable(actionTable(first))
@@ -381,8 +416,25 @@ func (o overview) section(t target, id string) targetSection {
 	}
 	if problems := groupProblems(t); len(problems) > 0 {
 		all := block{Kind: foldedBlock, cell: plain(fmt.Sprintf("All findings (%d)", len(t.health.Findings)))}
-		addProblems(&all.Blocks, problems, nil, true)
+		addProblems(&all.Blocks, problems, nil, withAllRemedies)
 		s.Tasks = append(s.Tasks, taskSection{Blocks: document{all}})
+	}
+	return s
+}
+
+// changeSection builds the section for one group of [overview.changedTargets].
+func (o overview) changeSection(alike []target, id string) targetSection {
+	t := alike[0]
+	s := targetSection{ID: id, Name: joinNames(alike), Platform: t.platformName(), State: t.stateCell()}
+	for _, g := range o.tasks(t) {
+		var task taskSection
+		o.addTaskChanges(&task.Blocks, g)
+		if i := slices.IndexFunc(g.Plans, changesLog); i >= 0 {
+			addTimelines(&task.Blocks, g, g.Plans[i])
+		}
+		if len(task.Blocks) > 0 {
+			s.Tasks = append(s.Tasks, task)
+		}
 	}
 	return s
 }
@@ -414,7 +466,12 @@ func addCommands(d *document, plan record.Target, policy string) {
 	if more := forSegments - maxSegmentCommands; more > 0 {
 		d.addParagraph(styled(toneDim, "Not shown: "+humanize.Count(more, "more action")+". The details below summarize them, and --format json lists all."))
 	}
-	if forSegments > 0 && plan.ReadBack == nil {
+	addCopyWarning(d, plan)
+}
+
+// addCopyWarning follows a table with commands for segments that have not been run.
+func addCopyWarning(d *document, plan record.Target) {
+	if slices.ContainsFunc(plan.Actions, isSegmentAction) && plan.ReadBack == nil {
 		warning := "Do not copy these commands: they depend on checks that an apply makes."
 		if hasScript(plan) {
 			warning += " To work by hand, use --format script."
@@ -423,9 +480,8 @@ func addCommands(d *document, plan record.Target, policy string) {
 	}
 }
 
-// addCharts adds a timeline of each log in plan, which is one of the plans in g, and the
-// charts of its plugin.
-func addCharts(d *document, g planGroup, plan record.Target) {
+// addTimelines adds a timeline of each log in plan, which is one of the plans in g.
+func addTimelines(d *document, g planGroup, plan record.Target) {
 	for _, manager := range repeat.Distinct(plan.Segments, func(s record.Segment) string { return s.QueueManager }) {
 		isOutsideLog := func(s record.Segment) bool {
 			return s.QueueManager != manager || recovery.ParseState(s.State).IsExtra()
@@ -439,6 +495,10 @@ func addCharts(d *document, g planGroup, plan record.Target) {
 		points := slices.DeleteFunc(slices.Clone(plan.Recovery.Points), func(p record.Point) bool { return p.QueueManager != manager })
 		d.add(block{Kind: lanesBlock, Lanes: chart.Timeline("Plan for the log of "+manager+", oldest first", segmentNoun(plan.Platform), logs, points)})
 	}
+}
+
+// addCharts adds the charts of a plan's plugin.
+func addCharts(d *document, plan record.Target) {
 	graphs := block{Kind: graphsBlock}
 	for _, c := range plan.Charts {
 		if graph, ok := chart.SeriesGraph(c); ok && c.Kind == sdk.ChartSeries {

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"fmt"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/monitor"
@@ -93,27 +92,9 @@ func addNextCommands(d *document, o overview, options Options) {
 		}
 	case needsFirstRun:
 		suggest("record the first run, which never deletes", inv.selection("run", inv.Targets)...)
-	case !slices.ContainsFunc(rec.Targets, wouldApply):
-		plan, ok := firstInModePlan(o.targets)
-		if !ok {
-			return
-		}
-		d.addParagraph(plain(fmt.Sprintf("Policy %s is in mode plan. This edit lets it make changes on %s. It changes the mode of no other target.", plan.Policy, plan.Name)))
-		d.addInstructions(plan.ModeInstructions)
-		suggest("after that edit", append(inv.selection("run", []string{plan.Name}), "--apply")...)
-	default:
+	case slices.ContainsFunc(rec.Targets, wouldApply):
 		suggest("make these changes", append(inv.selection("run", inv.Targets), "--apply")...)
 	}
-}
-
-// firstInModePlan returns a task of the worst target that has work, but is in mode plan.
-func firstInModePlan(targets []target) (record.Target, bool) {
-	for _, t := range targets {
-		if i := slices.IndexFunc(t.plans, func(p record.Target) bool { return p.ModeInstructions != "" }); i >= 0 {
-			return t.plans[i], true
-		}
-	}
-	return record.Target{}, false
 }
 
 // isShownWithoutWindow reports whether a task shows what a recovery window of "0s" would delete, although its

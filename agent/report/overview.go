@@ -143,6 +143,8 @@ type problem struct {
 	blocksOnlyMember bool // the other members of the group have deletes
 	namesUnit        bool // it is about a unit of work that media images could have rolled back
 	isRoutine        bool // see [finding.Finding.IsRoutine]
+	finishesRun      bool // its remedy says how to finish the run; set only in a summary
+	isUnverified     bool // see [finding.Finding.LeavesRecoveryUnverified]
 }
 
 // occurrence is one message of a [problem], with the targets that have it.
@@ -157,10 +159,17 @@ func (p problem) Title() cell {
 	return styled(cmp.Or(tones[p.Severity], toneError), strings.ToUpper(p.Severity.String()))
 }
 
-// summaryProblems returns the problems that a summary shows.
+// summaryProblems returns the problems that a summary shows. A routine notice would be in every
+// night's mail. So it is only in the report of one target, and only if the operator has named that
+// target or its file, or if the notice explains the column RECOVERABLE or why nothing was planned.
 func (o overview) summaryProblems() []problem {
-	return slices.DeleteFunc(groupProblems(o.targets...), func(p problem) bool {
-		if p.isRoutine && len(o.targets) > 1 {
+	isAskedFor := len(o.invocation.Targets) > 0 || o.invocation.Transcript != "" || o.invocation.SavedPlan != ""
+	problems := groupProblems(o.targets...)
+	for i, p := range problems { // an apply that the mode has made a mere dry run is not finished either
+		problems[i].finishesRun = p.Code == finding.RunStopped || p.Code == finding.ModePlan && o.DryRun
+	}
+	return slices.DeleteFunc(problems, func(p problem) bool {
+		if p.isRoutine && (len(o.targets) > 1 || !isAskedFor && !p.BlocksDeletion && !p.isUnverified) {
 			return true
 		}
 		explains := p.Code.Has(finding.ShownInSummary) || p.namesUnit
@@ -202,6 +211,7 @@ func groupProblems(targets ...target) (problems []problem) {
 	for _, alike := range repeat.Group(all, common) {
 		p := problem{Finding: common(alike[0]), isRoutine: alike[0].IsRoutine()}
 		p.blocksOnlyMember = p.BlocksDeletion && !slices.ContainsFunc(alike, func(f located) bool { return f.isBlocked || f.Object == "" })
+		p.isUnverified = slices.ContainsFunc(alike, located.LeavesRecoveryUnverified)
 		p.namesUnit = slices.ContainsFunc(alike, func(f located) bool { return f.Object == finding.ActiveLog })
 		for _, same := range repeat.Group(alike, func(f located) string { return f.Remedy }) {
 			p.remedies = append(p.remedies, same[0].Finding)

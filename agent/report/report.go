@@ -26,8 +26,8 @@ type Format string
 const (
 	Text     Format = "text"     // plain ASCII, optionally coloured
 	JSON     Format = "json"     // the record itself, schema mqhk.report/v1
-	Markdown Format = "markdown" // the same content as verbose Text
-	HTML     Format = "html"     // one self-contained page with charts
+	Markdown Format = "markdown" // for a change ticket
+	HTML     Format = "html"     // likewise, as one self-contained page with charts
 	Script   Format = "script"   // commands for an operator to submit on IBM i or z/OS
 )
 
@@ -58,7 +58,7 @@ func CitesManual(text string) bool { return strings.Contains(text, " docs/") }
 // uncoloured text, [DefaultWidth] columns wide.
 type Options struct {
 	Format     Format
-	Verbose    bool // add the details of each task; Markdown and HTML always have them
+	Verbose    bool // add all findings, and the details of each task
 	Colour     bool // use terminal colours (text only)
 	Width      int  // in columns; 0 means DefaultWidth; raised to MinimumWidth if lower
 	Invocation Invocation
@@ -82,7 +82,6 @@ func Write(w io.Writer, rec record.Record, options Options) error {
 	case Text, "":
 		text = renderText(buildDocument(newOverview(rec, options.Invocation), options), options)
 	case Markdown:
-		options.Verbose = true
 		text = renderMarkdown(buildDocument(newOverview(rec, options.Invocation), options))
 	case HTML:
 		page, err := renderHTML(newOverview(rec, options.Invocation), options, maxHTMLSize)

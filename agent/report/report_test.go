@@ -90,7 +90,8 @@ func TestGolden(t *testing.T) {
 		"fleet.txt":        render(t, fleet(t), Options{Invocation: Invocation{Command: "plan"}}),
 		"failed-apply.txt": render(t, failedApply(t), Options{Verbose: true}),
 		"orders.txt":       render(t, load(t, "orders"), Options{}),
-		"qm1.md":           render(t, load(t, "qm1"), Options{Format: Markdown}),
+		"fleet.md":         render(t, fleet(t), Options{Format: Markdown}),
+		"qm1.md":           render(t, load(t, "qm1"), Options{Format: Markdown, Verbose: true}),
 		"qsg1-narrow.txt":  render(t, load(t, "qsg1"), Options{Verbose: true, Width: MinimumWidth}),
 	} {
 		file := "testdata/" + name + ".golden"
@@ -140,6 +141,35 @@ func TestRoutineNotices(t *testing.T) {
 	}
 }
 
+// A site with one target does not read the same notice every night either.
+func TestRoutineNoticeOfOneTarget(t *testing.T) {
+	rec := load(t, "qm1")
+	rec.Targets[0].Findings = []finding.Finding{finding.New(finding.DeletionSkipped, "the notice")}
+	if text := render(t, rec, Options{}); strings.Contains(text, "the notice") {
+		t.Errorf("a report of all targets has the notice:\n%s", text)
+	}
+	if text := render(t, rec, Options{Invocation: Invocation{Targets: []string{"QM1"}}}); !strings.Contains(text, "the notice") {
+		t.Errorf("the report of a named target lacks the notice:\n%s", text)
+	}
+}
+
+func TestEqualChangesShareASection(t *testing.T) {
+	var rec record.Record
+	rec.DryRun = true
+	for _, name := range []string{"QM1", "IDLE", "QM2"} {
+		plan := record.Target{Name: name, Platform: "multiplatforms", Policy: "nightly", Task: "configuration"}
+		if name != "IDLE" {
+			plan.Actions = []record.Action{{Kind: sdk.KindSaveDocument, Object: "configuration", Outcome: sdk.Planned}}
+		}
+		rec.Targets = append(rec.Targets, plan)
+	}
+	for format, heading := range map[Format]string{Markdown: "## QM1, QM2 (Multiplatforms)", HTML: "<h3>QM1, QM2</h3>"} {
+		if text := render(t, rec, Options{Format: format}); !strings.Contains(text, heading) || strings.Count(text, "Task configuration") != 1 {
+			t.Errorf("want one section, %q:\n%s", heading, text)
+		}
+	}
+}
+
 func TestRecoverableCount(t *testing.T) {
 	rec := fleet(t)
 	rec.Targets[0].Findings = []finding.Finding{finding.New(finding.CircularLog, "the log is circular")}
@@ -152,8 +182,8 @@ func TestRecoverableCount(t *testing.T) {
 
 func TestHTMLSizeLimit(t *testing.T) {
 	rec := fleet(t)
-	limit := len(render(t, rec, Options{Format: HTML})) - 1
-	page, err := renderHTML(newOverview(rec, Invocation{}), Options{}, limit)
+	limit := len(render(t, rec, Options{Format: HTML, Verbose: true})) - 1
+	page, err := renderHTML(newOverview(rec, Invocation{}), Options{Verbose: true}, limit)
 	if err != nil || len(page) > limit || !strings.Contains(page, "the last 1 of the targets") || strings.Contains(page, `"#t4"`) || !strings.Contains(page, `id="t3"`) {
 		t.Errorf("want at most %d bytes, without the section of the last target or a link to it; got %d, error %v", limit, len(page), err)
 	}
@@ -208,7 +238,7 @@ func TestHostileText(t *testing.T) {
 	rapid.Check(t, func(rt *rapid.T) {
 		text := strings.Join(rapid.SliceOfN(rapid.SampledFrom(hostileFragments), 1, 5).Draw(rt, "fragments"), "")
 		rec := hostile(t, rapid.SampledFrom([]string{"qm1", "receivers-lost", "qsg1"}).Draw(rt, "record"), rapid.IntRange(1, 7).Draw(rt, "n"), text)
-		options := rapid.SampledFrom([]Options{{}, {Verbose: true}, {Format: Markdown}, {Format: HTML}, {Format: JSON}}).Draw(rt, "options")
+		options := rapid.SampledFrom([]Options{{}, {Verbose: true}, {Format: Markdown}, {Format: HTML}, {Format: Markdown, Verbose: true}, {Format: HTML, Verbose: true}, {Format: JSON}}).Draw(rt, "options")
 		out := render(rt, rec, options)
 		if i := strings.IndexFunc(out, func(r rune) bool { return r != '\n' && !unicode.IsPrint(r) }); i >= 0 {
 			rt.Fatalf("unprintable character in %q", out[i:min(i+40, len(out))])

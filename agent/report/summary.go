@@ -26,8 +26,9 @@ func buildDocument(o overview, options Options) (d document) {
 		d.addBreak()
 		d.addTable(o.table())
 	}
-	if options.Verbose || isOperation(o.Run) {
-		addProblems(&d, groupProblems(o.targets...), o.Run.Skipped, true)
+	switch {
+	case options.Verbose || isOperation(o.Run):
+		addProblems(&d, groupProblems(o.targets...), o.Run.Skipped, withAllRemedies)
 		o.addUsableBackups(&d, o.targets...)
 		o.addAnnouncements(&d)
 		for _, t := range o.targets {
@@ -36,8 +37,15 @@ func buildDocument(o overview, options Options) (d document) {
 		d.addHeading("About this run")
 		addRunInfo(&d, o.Run)
 		d.addBreak()
-	} else {
-		addProblems(&d, o.summaryProblems(), o.Run.Skipped, false)
+	case options.Format == Markdown: // a reviewer has only this file, so no problem or change is abbreviated
+		addProblems(&d, o.summaryProblems(), o.Run.Skipped, withAllMessages)
+		o.addUsableBackups(&d, o.targets...)
+		o.addAnnouncements(&d)
+		o.addChanges(&d)
+		d.addHeading("About this run")
+		addShortRunInfo(&d, o.Record)
+	default:
+		addProblems(&d, o.summaryProblems(), o.Run.Skipped, abbreviated)
 		o.addUsableBackups(&d, o.targets...)
 		o.addAnnouncements(&d)
 		if options.Invocation.Command == "history" && o.Run.User != "" {
@@ -326,9 +334,20 @@ const maxListed = 3
 // blocksDeletionNote follows a finding that blocks deletion.
 const blocksDeletionNote = "This blocks deletion."
 
-// addProblems lists problems and skipped tasks. Unless inFull is set, it shortens long
-// lists, and a warning has its remedy only if it is the worst problem, or says how to finish the run.
-func addProblems(d *document, problems []problem, skipped []record.Skipped, inFull bool) {
+// problemDetail says how much a list of problems has about each.
+type problemDetail int
+
+const (
+	// abbreviated shortens long lists. A warning has its remedy only if it is the worst problem, or
+	// says how to finish the run.
+	abbreviated     problemDetail = iota
+	withAllMessages               // and with the remedy for the first target
+	withAllRemedies
+)
+
+// addProblems lists problems and skipped tasks.
+func addProblems(d *document, problems []problem, skipped []record.Skipped, detail problemDetail) {
+	inFull := detail != abbreviated
 	var items [][]cell
 	for i, p := range problems {
 		var item []cell
@@ -351,13 +370,14 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, inFu
 		case p.BlocksDeletion:
 			item = append(item, plain(blocksDeletionNote))
 		}
-		if inFull && len(p.remedies) > 1 {
+		isOfOneTarget := len(p.Occurrences) == 1 && len(p.Occurrences[0].Targets) == 1 // then its tasks differ
+		if len(p.remedies) > 1 && (detail == withAllRemedies || p.finishesRun && isOfOneTarget) {
 			for _, f := range p.remedies {
 				sentences, instructions := f.SplitRemedy()
 				item = append(item, plain("Remedy: "+sentences))
 				item = append(item, instructionCells(finding.Paragraphs(instructions))...)
 			}
-		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || p.Code == finding.RunStopped || i == 0 && p.Severity == finding.Warning) {
+		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || p.finishesRun || i == 0 && p.Severity == finding.Warning) {
 			item = append(item, plain("Remedy: "+p.Remedy))
 			item = append(item, instructionCells(p.Instructions)...)
 		}

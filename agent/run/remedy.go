@@ -2,7 +2,6 @@ package run
 
 import (
 	"context"
-	"fmt"
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/internal/editor"
@@ -34,7 +33,6 @@ func (r *runner) completeRemedies(ctx context.Context, results []result) {
 		if len(withEdit) > 0 {
 			r.Editor.Complete(target, r.instancesOf(ctx, target), withEdit)
 		}
-		r.addModeInstructions(ctx, ofTarget)
 	}
 }
 
@@ -68,28 +66,6 @@ func isAboutMediaLag(f finding.Finding, all []finding.Finding) bool {
 // a configuration that has that mode on a transcript.
 func (r *runner) canGoLive(j job) bool {
 	return !j.mayApply() && !slices.Contains(r.Transcripts, j.target.Name)
-}
-
-// addModeInstructions sets record.Target.ModeInstructions for one job of a target, if any in mode
-// plan has work.
-func (r *runner) addModeInstructions(ctx context.Context, results []*result) {
-	if r.Key != "" || r.Trigger != "" { // only a manual run prints the next command
-		return
-	}
-	for _, res := range results {
-		j := res.job
-		if !r.canGoLive(j) || !res.record.HasWork() {
-			continue
-		}
-		lacksWindow := slices.ContainsFunc(results, func(other *result) bool { return finding.Has(other.record.Findings, finding.WindowMissing) })
-		request := editor.Request{Target: j.target, SameLog: r.instancesOf(ctx, j.target), Task: j.name(), Edits: []finding.Edit{j.modeEdit()}, LacksWindow: lacksWindow}
-		plan, err := r.Editor.Plan(request)
-		res.record.ModeInstructions = plan.Instructions
-		if err != nil {
-			res.record.ModeInstructions = fmt.Sprintf("That edit is not possible yet: %v.", err)
-		}
-		return
-	}
 }
 
 // instancesOf returns the value of [editor.Request.SameLog].

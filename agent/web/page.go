@@ -76,7 +76,7 @@ func writePage(w http.ResponseWriter, status int, name string, data any) error {
 }
 
 func writeReport(w http.ResponseWriter, rec record.Record) error {
-	options := report.Options{Format: report.HTML, Links: []report.Link{{Text: "Fleet", URL: "/"}, {Text: "Runs", URL: "/runs"}}}
+	options := report.Options{Format: report.HTML, Verbose: true, Links: []report.Link{{Text: "Fleet", URL: "/"}, {Text: "Runs", URL: "/runs"}}}
 	if t := rec.Targets; len(t) > 0 && !slices.ContainsFunc(t, func(other record.Target) bool { return other.Name != t[0].Name }) {
 		options.Links[1] = report.Link{Text: t[0].Name, URL: targetURL(t[0].Name)}
 	}

@@ -115,7 +115,7 @@ func (f Finding) LeavesRecoveryUnverified() bool {
 	return f.Code == CheckSkipped && f.Object == Recovery
 }
 
-// IsRoutine reports whether a short report of several targets leaves f out. A finding with a remedy
+// IsRoutine reports whether a short report may leave f out. A finding with a remedy
 // of its own is not routine, because that remedy may ask for an action.
 func (f Finding) IsRoutine() bool {
 	return f.Severity == Info && f.Code.Has(IsRoutine) && f.Remedy == byCode()[f.Code].Remedy
