@@ -2,6 +2,7 @@ package connections
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/mqhk/mqhk/internal/testutil/servetest"
@@ -30,7 +31,11 @@ mode = "apply"
 
 	for _, window := range []string{"", `recovery_window = "7d"`} {
 		configure("", window)
-		s.match(s.run(0, "run"), `QSG1 +ok .* unverified`, `these checks need z/OSMF`)
+		report := s.run(0, "run", "--fail-on", "warning")
+		s.match(report, `QSG1 +ok .* unverified`, `these checks need z/OSMF`)
+		if strings.Count(report, "these checks need") != 1 || strings.Contains(report, "BSDS was not read") {
+			t.Errorf("want one notice about z/OSMF:\n%s", report)
+		}
 		s.match(s.run(0, "run", "--format", "json"), `"recoverable": "unverified"`)
 		s.match(s.run(0, "status", "--verbose"), `QSG1 +ok .* unverified`, `recoverable +unverified +these checks need z/OSMF`)
 	}

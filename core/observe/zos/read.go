@@ -235,7 +235,8 @@ func (r *reader) query(language mq.Language, queueManager, text string) ([]byte,
 // once.
 var skippedChecks = map[string]string{
 	mq.NeedsZOSMF: `these checks need z/OSMF: which logs exist and whether a recovery could read them (BSDS and catalog); ` +
-		`how often an SMDS can still expand (catalog); backup, offload and expansion errors (console messages). Add connection "zosmf"`,
+		`the size of the active logs, which is estimated instead (BSDS); how often an SMDS can still expand (catalog); ` +
+		`backup, offload and expansion errors (console messages). Add connection "zosmf"`,
 	mq.NeedsTranscript: "the backups are not compared with the Db2 table " + BackupTable + ", which only a transcript can contain",
 }
 

@@ -171,7 +171,9 @@ func (r *reader) estimateActiveLogs() {
 		}
 		const maxLogSize = 4 << 30
 		m.EstimatedLogs = ActiveLogEstimate{Count: count, Bytes: int64(min(size, maxLogSize))}
-		r.addFinding(finding.CheckSkipped, "the size of the active logs, into which a backup must fit, is estimated from %s, because the BSDS was not read", source)
+		if r.group.CanQuery(mq.Job) { // otherwise the notice about z/OSMF says so
+			r.addFinding(finding.CheckSkipped, "the size of the active logs, into which a backup must fit, is estimated from %s, because the BSDS was not read", source)
+		}
 	}
 }
 
