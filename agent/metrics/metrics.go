@@ -69,6 +69,8 @@ var (
 	logSpaceUsed = describeTask("mqhk_log_filesystem_used_ratio", "Used part of the log's file system or ASP at the last watch.")
 	diskSize     = describe("mqhk_disk_size_bytes", "Size of a file system or ASP on which the target depends.", "target", "roles")
 	diskFree     = describe("mqhk_disk_free_bytes", "Free space of that disk at the last watch that measured it.", "target", "roles")
+	structureUse = describe("mqhk_cf_structure_used_ratio", "Used part of a coupling facility structure's space or entries, whichever is higher, at the last watch that read it.", "target", "structure")
+	dataSetUse   = describe("mqhk_smds_used_ratio", "Used part of a shared message data set at the last watch that read it.", "target", "structure", "owner")
 )
 
 // ledgerTimeout is well below the default scrape timeout of 10 s.
@@ -107,6 +109,9 @@ func (c collector) Collect(ch chan<- prometheus.Metric) {
 				out.gauge(diskFree, float64(d.Free), target.Name, d.RoleNames())
 			}
 		}
+		if target.SharingGroup != nil {
+			out.sharingGroup(target.Name, *target.SharingGroup)
+		}
 		for _, task := range target.Tasks {
 			out.task(target.Name, task, now)
 			for i, outcome := range fleet.Outcomes { // also zeros, so that increase() sees the first run
@@ -135,6 +140,15 @@ func (s samples) findings(list []fleet.Finding) {
 	}
 	for labels, count := range counts {
 		s.gauge(findings, count, labels[:]...)
+	}
+}
+
+func (s samples) sharingGroup(target string, g fleet.SharingGroup) {
+	for _, u := range g.Structures {
+		s.gauge(structureUse, float64(u.UsedPercent)/100, target, u.Structure)
+	}
+	for _, u := range g.DataSets {
+		s.gauge(dataSetUse, float64(u.UsedPercent)/100, target, u.Structure, u.Owner)
 	}
 }
 

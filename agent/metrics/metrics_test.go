@@ -136,6 +136,9 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 		expectLines(t, scrape(t, fixedSource{Targets: []*fleet.Target{
 			{Name: "QM1", State: "critical", OtherHost: true},
 			{Name: "QM2", Disks: disk.List{{Roles: []disk.Role{disk.Errors, disk.Trace}, Size: 9, Free: 2}}},
+			{Name: "QSG2", SharingGroup: &fleet.SharingGroup{
+				Structures: []fleet.Use{{Structure: "APP1", UsedPercent: 7}}, DataSets: []fleet.Use{{Structure: "APP1", Owner: "QM01", UsedPercent: 85}},
+			}},
 			{Name: "QSG1", State: "critical", Findings: []fleet.Finding{{Related: []fleet.Finding{effect, effect}}}, Tasks: []fleet.Task{{Name: "a"}, task}},
 		}}),
 			`mqhk_targets{state="critical"} 1`,
@@ -145,6 +148,8 @@ func TestEverythingOfOwnTargetsIsExported(t *testing.T) {
 			`mqhk_log_filesystem_used_ratio{target="QSG1",task="b"} 1`,
 			`mqhk_cf_backup_age_seconds{structure="APP1",target="QSG1",task="b"} 0`,
 			`mqhk_cf_backup_age_seconds{structure="APP2",target="QSG1",task="b"} 60`,
+			`mqhk_cf_structure_used_ratio{structure="APP1",target="QSG2"} 0.07`,
+			`mqhk_smds_used_ratio{owner="QM01",structure="APP1",target="QSG2"} 0.85`,
 			`mqhk_load{label="a",member="QM01",target="QSG1",task="b"} 0.25`,
 			`mqhk_load{label="a",member="QM02",target="QSG1",task="b"} 2`,
 			`mqhk_smds_extents_left{structure="APP1",target="QSG1",task="b"} 0`,
@@ -314,6 +319,7 @@ func scrapeAll(t *testing.T) string {
 	}))
 	status := s.Status(t.Context())
 	status.Targets[0].LastBackup = &monitor.LastBackup{State: monitor.BackupReported, Started: started}
+	status.Targets[0].SharingGroup = &fleet.SharingGroup{Structures: []fleet.Use{{Structure: "APP1"}}, DataSets: []fleet.Use{{Structure: "APP1", Owner: "QM01"}}}
 	measurements := &status.Targets[0].Tasks[0].Measurements
 	measurements.Readings = append(measurements.Readings, fleet.Reading{
 		Metric:  sdk.Metric{Name: "script_value", Help: "Performance data.", Label: "label", OwnerLabel: "queue_manager"},

@@ -42,8 +42,8 @@ type Driver interface {
 	Observe(ctx context.Context, querier mq.Querier, target mq.Target, task Retention) (Snapshot, error)
 
 	// Condition reads whether the target is running and has room for its log, with as few
-	// queries as possible. journal is that of an earlier result, or zero.
-	Condition(ctx context.Context, querier mq.Querier, target mq.Target, journal observe.JournalLocation) (observe.Condition, error)
+	// queries as possible.
+	Condition(ctx context.Context, querier mq.Querier, target mq.Target, request observe.ConditionRequest) (observe.Condition, error)
 
 	// Commands returns the commands that perform a delete, archive or mark-archived
 	// action, for reports and scripts. It returns none for an action

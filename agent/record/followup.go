@@ -63,8 +63,8 @@ func (w Watch) WithChanges(previous Watch, now time.Time) Watch {
 
 func (w Watch) improvesOn(previous Watch) bool {
 	const minFreed = 2 // percentage points; less is the daily noise of a disk
-	hasEnded := func(old finding.Finding) bool {
-		return len(finding.Select(w.Findings, []finding.Subject{old.Subject()})) == 0
+	hasEased := func(old finding.Finding) bool {
+		return !slices.ContainsFunc(w.Findings, func(f finding.Finding) bool { return f.Subject() == old.Subject() && f.Severity >= old.Severity })
 	}
 	isBetter := func(d disk.Disk) bool {
 		old := previous.Disks.Earlier(d)
@@ -73,5 +73,5 @@ func (w Watch) improvesOn(previous Watch) bool {
 	return w.Failures < previous.Failures ||
 		w.Standby != previous.Standby ||
 		slices.ContainsFunc(w.Disks, isBetter) ||
-		slices.ContainsFunc(previous.Findings, hasEnded)
+		slices.ContainsFunc(previous.Findings, hasEased)
 }

@@ -45,6 +45,9 @@ type Watch struct {
 	observe.JournalLocation
 	DamagedAt string `json:"damaged_at,omitempty"` // see [observe.Condition]
 
+	// Storage is from the last attempts that have read it.
+	Storage observe.SharedStorage `json:"storage,omitzero"`
+
 	// PastChecks keeps a finding that an earlier attempt has ended from coming back.
 	PastChecks []PastCheck `json:"past_checks,omitempty"`
 	// SeenRunning lists the members of a group that any attempt has found running.

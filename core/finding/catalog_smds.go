@@ -22,7 +22,7 @@ var dataSetCatalog = []Entry{
 		Traits: IsFact,
 		Explains: []Effects{
 			when(sameStep, ExpansionFailed),
-			when(warningOfSameObject, StructureError, DataSetExpanded),
+			when(warningOfSameObject, StructureError, DataSetExpanded, DataSetCapacityLow, DataSetFull),
 		},
 		Meaning: "A shared message data set is full, or must expand and cannot. Puts of large messages fail with reason code 2192. " +
 			"Once the data set has room again, the finding is a warning.",
@@ -32,7 +32,7 @@ var dataSetCatalog = []Entry{
 		Remedy:  "Find out what filled it, such as a stopped consumer."},
 	{Code: ExpansionFailed, Severity: Critical,
 		Traits:   IsFact,
-		Explains: []Effects{when(warningOfSameObject, StructureError, DataSetCapacityLow)},
+		Explains: []Effects{when(warningOfSameObject, StructureError, DataSetCapacityLow, ExpansionFailed)},
 		Meaning:  "A shared message data set could not expand. MQ sets DSEXPAND(NO) and does not try again.",
 		Remedy:   "Remove the cause, then issue ALTER SMDS with DSEXPAND(YES)."},
 	{Code: DataSetUnavailable, Severity: Warning,

@@ -28,7 +28,7 @@ var structureCatalog = []Entry{
 		Remedy:  "Issue `RECOVER CFSTRUCT({object}) TYPE(NORMAL)`, naming all failed structures in one command. It discards nonpersistent messages."},
 	{Code: StructureError, Severity: Warning,
 		Traits:   IsFact,
-		Explains: []Effects{when(messageOfSameStructure, StructureError)},
+		Explains: []Effects{when(messageOfSameStructure, StructureError), when(earlierUsage, StructureError)},
 		Meaning: "A CF structure is nearly full, or a member cannot reach the structure or Db2. " +
 			"The finding is also used if an MQ message or status reports an error in a structure or in a shared message data set.",
 		Remedy: "Look up the message in IBM Documentation, correct the cause, and check DISPLAY CFSTATUS."},

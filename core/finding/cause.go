@@ -132,3 +132,8 @@ func messageOfSameStructure(cause, effect Finding) bool {
 	isAboutConnection := strings.HasPrefix(cause.Object, effect.Object+"/")
 	return sameStep(cause, effect) || isAboutConnection && lessSevere(cause, effect)
 }
+
+// earlierUsage accepts the warning of a run about an object that a watch has since found fuller.
+func earlierUsage(cause, effect Finding) bool {
+	return cause.Measurement.Unit == Percent && effect.Measurement.Unit == Percent && warningOfSameObject(cause, effect)
+}

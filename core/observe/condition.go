@@ -8,6 +8,26 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
+// ConditionRequest says what earlier watches have found, and how much the next one reads. The zero
+// value is valid.
+type ConditionRequest struct {
+	Journal JournalLocation
+	Storage SharedStorage
+	Depth   StorageDepth
+}
+
+// StorageDepth says how much a watch reads about the [SharedStorage] of a queue-sharing group.
+type StorageDepth int
+
+const (
+	// SkipStorage sends no command for it.
+	SkipStorage StorageDepth = iota
+	// AskInTurns sends at most two commands for each member. It suits a watch that is repeated every few minutes.
+	AskInTurns
+	// AskAboutSuspects reads the usage, and all about the data sets that are nearly full or have an alarm.
+	AskAboutSuspects
+)
+
 // Condition says whether a target is running and has room for its log. It is cheap to read,
 // because no segment is listed.
 type Condition struct {
@@ -26,7 +46,8 @@ type Condition struct {
 	// unknown, and on z/OS.
 	Start string
 
-	RunningMembers []string // of a queue-sharing group
+	RunningMembers []string       // of a queue-sharing group
+	Storage        *SharedStorage // likewise; nil if it was not read
 
 	// Checked lists the problems that were looked for as thoroughly as a run does. Findings lists
 	// those that were found. How full a disk may be depends on the site, so that is left to the caller.

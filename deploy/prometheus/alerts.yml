@@ -78,3 +78,20 @@ groups:
         annotations:
           summary: A shared message data set of {{ $labels.structure }} in {{ $labels.target }} can add only {{ $value }} more extents.
           description: Run "mqhk plan --target {{ $labels.target }}" to see the data set and its forecast.
+
+      # A data set expands at 90%, which takes a minute or two. One that stays there cannot expand.
+      - alert: MqhkSMDSFilling
+        expr: mqhk_smds_used_ratio >= 0.9
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: The shared message data set {{ $labels.structure }}/{{ $labels.owner }} in {{ $labels.target }} is {{ $value | humanizePercentage }} full.
+          description: Run "mqhk status {{ $labels.target }}" to see why it does not expand.
+
+      # Up to 90%, the offload rules and storage class memory relieve a structure.
+      - alert: MqhkCFStructureFilling
+        expr: mqhk_cf_structure_used_ratio > 0.9
+        labels: {severity: warning}
+        annotations:
+          summary: Structure {{ $labels.structure }} in {{ $labels.target }} is {{ $value | humanizePercentage }} full.
+          description: Drain its queues, or enlarge it. At 100%, puts fail with reason 2192.

@@ -60,6 +60,10 @@ tests:
       - {series: 'mqhk_cf_backup_age_seconds{target="QSG1", task="night/cf", structure="APP2"}', values: 86400+60x30}
       - {series: 'mqhk_smds_extents_left{target="QSG1", structure="APP1"}', values: 9x30}
       - {series: 'mqhk_smds_extents_left{target="QSG1", structure="APP2"}', values: 10x30}
+      - {series: 'mqhk_smds_used_ratio{target="QSG1", structure="APP1", owner="QM01"}', values: 0.93x30}
+      - {series: 'mqhk_smds_used_ratio{target="QSG1", structure="APP1", owner="QM02"}', values: 0.85x24 0.93x5}
+      - {series: 'mqhk_cf_structure_used_ratio{target="QSG1", structure="APP1"}', values: 0.91x30}
+      - {series: 'mqhk_cf_structure_used_ratio{target="QSG1", structure="APP2"}', values: 0.9x30}
     alert_rule_test:
       - eval_time: 30m
         alertname: MqhkLogFilesystemFilling
@@ -82,3 +86,17 @@ tests:
             exp_annotations:
               summary: A shared message data set of APP1 in QSG1 can add only 9 more extents.
               description: Run "mqhk plan --target QSG1" to see the data set and its forecast.
+      - eval_time: 30m
+        alertname: MqhkSMDSFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, target: QSG1, structure: APP1, owner: QM01}
+            exp_annotations:
+              summary: The shared message data set APP1/QM01 in QSG1 is 93% full.
+              description: Run "mqhk status QSG1" to see why it does not expand.
+      - eval_time: 30m
+        alertname: MqhkCFStructureFilling
+        exp_alerts:
+          - exp_labels: {severity: warning, target: QSG1, structure: APP1}
+            exp_annotations:
+              summary: Structure APP1 in QSG1 is 91% full.
+              description: Drain its queues, or enlarge it. At 100%, puts fail with reason 2192.

@@ -14,7 +14,9 @@ import (
 func (pl *planner) findings() []finding.Finding {
 	var found []finding.Finding
 	for _, plan := range pl.structures {
-		found = append(found, pl.usageFindings(plan.Structure)...)
+		if f, isFull := zos.FullStructureFinding(pl.group.Name, plan.Name, plan.UsedPercent().Value); isFull {
+			found = append(found, f)
+		}
 		if plan.decision.needsBackups() {
 			found = slices.Concat(found, pl.recoveryFindings(plan.Structure), pl.backupFindings(plan))
 		}
@@ -52,20 +54,6 @@ func (pl *planner) recoveryFindings(s zos.Structure) []finding.Finding {
 		found = append(found, log.UncheckableFinding().For(pl.group.Name))
 	}
 	return found
-}
-
-// usageFindings reports a structure that is nearly out of space or entries.
-func (pl *planner) usageFindings(s zos.Structure) []finding.Finding {
-	const normalPercent = 90 // up to here, offload rules and storage class memory relieve it
-	percent := s.SizeUsed.Value
-	if s.EntriesMax.Value > 0 {
-		percent = max(percent, s.EntriesUsed.Value*100/s.EntriesMax.Value)
-	}
-	if percent <= normalPercent {
-		return nil
-	}
-	return []finding.Finding{pl.newFinding(finding.StructureError, s.Name, "it is %d%% full; at 100%%, puts fail with reason 2192", percent).
-		WithUsage(float64(percent)).WithRemedy("Drain its queues, or enlarge it (SETXCF START,ALTER). See docs/reference/zos.md#size-structures-and-data-sets.")}
 }
 
 // describeFailure says which part of a structure has failed, or returns "".

@@ -40,7 +40,7 @@ func planActions(g *zos.Group, dataSets []*dataSet, config schema.Value) []sdk.A
 		}
 		// After a failed expansion, an operator must first remove the cause.
 		couldExpand := d.expandStatus == "NORMAL" && d.failure.ID == "" && !d.headroom.isExhausted()
-		if d.expands == zos.No && couldExpand && d.percentUsed.Value >= fillingPercent && config.Bool("alter_expand") {
+		if d.expands == zos.No && couldExpand && d.percentUsed.Value >= zos.FillingPercent && config.Bool("alter_expand") {
 			add(d, "DSEXPAND", "YES", fmt.Sprintf("%d%% is in use and expansion is disabled", d.percentUsed.Value))
 		}
 	}

@@ -14,7 +14,6 @@ import (
 const (
 	day = 24 * time.Hour
 
-	fillingPercent  = 80 // usage from which a data set is reported
 	fewExtents      = 10 // remaining extents from which it is reported
 	rareWaitPercent = 1  // share of the requests that may wait for a buffer without a warning
 )
@@ -126,7 +125,7 @@ func shareBufferStorage(g *zos.Group, dataSets []*dataSet) {
 func newDataSet(g *zos.Group, observed zos.DataSet, config schema.Value) *dataSet {
 	d := &dataSet{
 		DataSet: observed, group: g, maxBufferStorage: config.Int("max_buffer_storage"),
-		blockSize: observed.Buffers.BlockBytes, buffers: observed.Buffers.Total, percentUsed: observed.Usage.UsedPercent,
+		blockSize: observed.Buffers.BlockBytes, buffers: observed.Buffers.Total, percentUsed: observed.UsedPercent(),
 	}
 	if s, ok := g.Structure(d.Structure); ok {
 		d.expands = s.Expands(observed)
@@ -136,9 +135,6 @@ func newDataSet(g *zos.Group, observed zos.DataSet, config schema.Value) *dataSe
 		if buffers := s.Buffers(observed); buffers != (zos.Number{}) {
 			d.buffers = buffers
 		}
-	}
-	if u := d.Usage; !d.percentUsed.Known && u.Used.Known && u.Data.Value > 0 {
-		d.percentUsed = zos.KnownNumber(u.Used.Value * 100 / u.Data.Value)
 	}
 	d.size = d.bytes(d.Usage.Total)
 	if c := d.Catalog; c != nil {

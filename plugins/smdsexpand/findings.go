@@ -65,9 +65,10 @@ func (d *dataSet) checkExpansions() {
 		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetExpanded, "it has grown from %d to %d extents since the last run",
 			d.previousExtents.Value, d.headroom.extents)))
 	}
+	status, hasFailed := d.space().ExpansionFinding()
 	switch e := d.failure; {
-	case d.expandStatus == "FAILED" || d.expandStatus == "MAXIMUM":
-		d.add(d.newFinding(finding.ExpansionFailed, "EXPANDST(%s)", d.expandStatus).WithRemedy("%s", d.growthRemedy()))
+	case hasFailed:
+		d.add(status)
 	case e.ID != "" && (e.At.IsZero() || !d.expansion.At.IsAfter(e.At, d.group.Zone())):
 		f := d.newFinding(finding.ExpansionFailed, "an expansion failed %s (%s)", e.When(), e.ID).WithRemedy("%s", d.growthRemedy())
 		// The failure set DSEXPAND(NO) on the data set, so YES is an operator's repair.
@@ -89,7 +90,7 @@ func (d *dataSet) withExtentsLeft(f finding.Finding) finding.Finding {
 // checkSpace reports the most urgent lack of space, now or according to the forecast.
 func (d *dataSet) checkSpace() {
 	percent := d.percentUsed
-	obstacle := d.whyCannotExpand()
+	usage, lacksRoom := d.space().UsageFinding()
 	addUsage := func(f finding.Finding) {
 		if percent.Known {
 			f = f.WithMeasurement(float64(percent.Value), finding.Percent)
@@ -108,40 +109,39 @@ func (d *dataSet) checkSpace() {
 			WithSeverity(finding.Warning).WithRemedy("Find out what filled it, and enlarge it before the next peak."))
 	}
 	switch {
-	case percent.Value >= sizing.ExpandPercent && obstacle != "":
-		addUsage(d.newFinding(finding.DataSetFull, "%d%% is in use, and it cannot expand: %s", percent.Value, obstacle).WithRemedy("%s", d.growthRemedy()))
+	case lacksRoom:
+		d.add(usage)
 	case d.full.ID != "" && !hasDrained:
 		addUsage(d.newFinding(finding.DataSetFull, "it became full %s (CSQE239I)", d.full.When()))
-	case percent.Value >= fillingPercent && obstacle != "":
-		addUsage(d.newFinding(finding.DataSetCapacityLow, "%d%% is in use, and it cannot expand: %s", percent.Value, obstacle).WithRemedy("%s", d.growthRemedy()))
 	case mustGrow && largest.Known && needed > largest.Value:
 		addUsage(d.newFinding(finding.DataSetCapacityLow, "the forecast needs %s by %s, but it may not grow beyond %s",
 			humanize.Bytes(needed), forecastDate, humanize.Bytes(largest.Value)).WithRemedy("%s", d.growthRemedy()))
 	case d.headroom.known && d.headroom.left <= fewExtents:
-		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetCapacityLow, "it has %s left", humanize.Count(d.headroom.left, "extent"))).WithRemedy("%s", d.reallocateRemedy()))
-	case percent.Value >= fillingPercent:
+		d.add(d.withExtentsLeft(d.newFinding(finding.DataSetCapacityLow, "it has %s left", humanize.Count(d.headroom.left, "extent"))).WithRemedy("%s", zos.ExpansionMaximum.Remedy(d.Structure, d.Owner)))
+	case percent.Value >= zos.FillingPercent:
 		addUsage(d.newFinding(finding.DataSetFilling, "%d%% is in use; it expands at %d%%", percent.Value, sizing.ExpandPercent))
 	case mustGrow:
 		addUsage(d.newFinding(finding.DataSetFilling, "the forecast needs %s by %s, so it will expand", humanize.Bytes(needed), forecastDate))
 	}
 }
 
-// growthRemedy says how to let the data set grow further.
-func (d *dataSet) growthRemedy() string {
-	enable := d.alterCommand("DSEXPAND", "YES")
-	switch {
-	case d.expandStatus == "MAXIMUM" || d.failure.ID == msgMaxExtents || d.headroom.isExhausted():
-	case d.expandStatus == "FAILED" || d.failure.ID != "":
-		return "Free space on its volumes or add volumes (IDCAMS ALTER ADDVOLUMES), then issue `" + enable + "`."
-	case d.expands == zos.No:
-		return "Drain its queues, or issue `" + enable + "`. A data set never shrinks."
+func (d *dataSet) space() zos.DataSetSpace {
+	return zos.DataSetSpace{
+		Group: d.group.Name, Structure: d.Structure, Owner: d.Owner,
+		UsedPercent: d.percentUsed.Value, Obstacle: d.whyCannotExpand(), Remedy: d.growthRemedy(),
 	}
-	return d.reallocateRemedy()
 }
 
-func (d *dataSet) reallocateRemedy() string {
-	return fmt.Sprintf("Copy it to a larger data set: issue RESET SMDS(%s) CFSTRUCT(%s) ACCESS(DISABLED), allocate, REPRO and rename, "+
-		"then enable access. If it can grow further than the catalog shows, see docs/reference/zos.md#monitor-shared-message-data-sets.", d.Owner, d.Structure)
+// growthRemedy says how to let the data set grow further. The console and the catalog can show more than its status.
+func (d *dataSet) growthRemedy() string {
+	obstacle := zos.ObstacleOf(d.expandStatus, d.expands)
+	switch {
+	case obstacle == zos.ExpansionMaximum || d.failure.ID == msgMaxExtents || d.headroom.isExhausted():
+		obstacle = zos.ExpansionMaximum
+	case d.failure.ID != "":
+		obstacle = zos.ExpansionFailed
+	}
+	return obstacle.Remedy(d.Structure, d.Owner)
 }
 
 func (d *dataSet) checkBuffers() {

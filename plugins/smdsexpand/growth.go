@@ -83,13 +83,12 @@ func growthOf(c *idcams.Cluster) (sizing.Growth, bool) {
 }
 
 // whyCannotExpand returns why the data set cannot expand, or "" if no reason is known.
-func (d *dataSet) whyCannotExpand() string {
+func (d *dataSet) whyCannotExpand() zos.Obstacle {
+	if obstacle := zos.ObstacleOf(d.expandStatus, d.expands); obstacle != "" {
+		return obstacle
+	}
 	growth, hasGrowth := growthOf(d.Catalog)
 	switch {
-	case d.expandStatus == "MAXIMUM" || d.expandStatus == "FAILED":
-		return "EXPANDST(" + d.expandStatus + ")"
-	case d.expands == zos.No:
-		return "DSEXPAND(NO)"
 	case d.headroom.isExhausted():
 		return "no extent is left"
 	case d.headroom.known && hasGrowth && d.size.Known && d.size.Value+growth.NextIncrement(d.size.Value) > d.headroom.maxBytes:

@@ -44,7 +44,7 @@ func (d *dataSet) object() sdk.Object {
 		attrs.Add("size", humanize.Bytes(d.size.Value))
 		attrs.Add("guaranteed_size", humanize.Bytes(largest.Value))
 	}
-	return sdk.Object{Kind: sdk.ObjectDataSet, Name: d.Structure, Owner: d.Owner, Attributes: attrs, Verdict: d.verdict(), Reason: d.whyCannotExpand()}
+	return sdk.Object{Kind: sdk.ObjectDataSet, Name: d.Structure, Owner: d.Owner, Attributes: attrs, Verdict: d.verdict(), Reason: string(d.whyCannotExpand())}
 }
 
 // verdict sums up the data set's findings about its space.
@@ -76,11 +76,8 @@ func structureObject(s zos.Structure) sdk.Object {
 	attrs.AddNumber("size_used", s.SizeUsed.Value, s.SizeUsed.Known)
 	attrs.AddNumber("entries_used", s.EntriesUsed.Value, s.EntriesUsed.Known)
 	object := sdk.Object{Kind: sdk.ObjectStructure, Name: s.Name, Attributes: attrs, Verdict: "offloads large messages"}
-	percent := s.SizeUsed.Value
+	percent := s.UsedPercent().Value
 	smallest := int64(disabledSize)
-	if s.EntriesMax.Value > 0 {
-		percent = max(percent, s.EntriesUsed.Value*100/s.EntriesMax.Value)
-	}
 	for i, rule := range s.Defined.Rules {
 		size := rule.Size
 		threshold := rule.Threshold

@@ -307,7 +307,7 @@ func TestWatchWithoutApplies(t *testing.T) {
 	watched := map[mq.Platform][]string{
 		mq.IBMi:           {"full ASP", "crash"},
 		mq.Multiplatforms: {"full disk", "full data disk", "crash"},
-		mq.ZOS:            {"offload hangs", "member crashes"},
+		mq.ZOS:            {"offload hangs", "member crashes", "structure full"},
 	}
 	for name, incidents := range watched {
 		for mode, schedule := range map[string]string{"apply": freeze, "plan": ""} {

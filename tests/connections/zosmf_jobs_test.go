@@ -214,7 +214,7 @@ func TestZOSRequestCounts(t *testing.T) {
 			s.expect("command planned:2", "plan")
 			s.expectRequests(test.planJobs, 13)
 			s.expect("command done:2", "run", "--apply")
-			s.expectRequests(test.applyJobs, 38)
+			s.expectRequests(test.applyJobs, 39)
 		})
 	}
 }
@@ -226,7 +226,7 @@ func TestZOSBackupCounts(t *testing.T) {
 	policy := filepath.Join(s.dir, "backup.hcl")
 	harness.WriteFile(t, policy, "policy \"backup\" {\nmode = \"apply\"\ntask \"cfbackup\" \"structures\" {\ntargets = [\"zos/*\"]\n}\n}\n")
 	s.expect("command done:2", "run", "--apply", "--policy", policy)
-	s.expectRequests(1, 26)
+	s.expectRequests(1, 27) // one more than the agent, whose runs leave the data sets to its watch
 }
 
 // longLog is more than fits in one job.
@@ -238,11 +238,11 @@ func TestZOSCleanUpCounts(t *testing.T) {
 	each := testrun.Pick(longLog, 500)
 	s := newJobSite(t, "conservative", 3, each, "")
 	s.expect(fmt.Sprint("command done:2 delete done:", 4*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](14, 60), testrun.Pick[int64](52, 200))
+	s.expectRequests(testrun.Pick[int64](14, 60), testrun.Pick[int64](53, 200))
 
 	s = newJobSite(t, "fast-startup", 3, each, "")
 	s.expect(fmt.Sprintf("archive done:%d command done:2", 4*each), "run", "--apply")
-	s.expectRequests(testrun.Pick[int64](23, 100), testrun.Pick[int64](53, 200))
+	s.expectRequests(testrun.Pick[int64](23, 100), testrun.Pick[int64](54, 200))
 }
 
 // A stopped member shows no prefix, so its archive logs are looked up by name, in one more job.

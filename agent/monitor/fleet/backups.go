@@ -14,6 +14,7 @@ import (
 
 // backup is the last backup of an object, as far as a run knew.
 type backup struct {
+	kind      string // of the object
 	object    string
 	at        time.Time     // by the clock of [record.Watch]
 	lateAfter time.Duration // 0 unless the task takes these backups itself
@@ -29,7 +30,7 @@ func backupsOf(t record.Target, at time.Time) []backup {
 		limits := valuesByName(t, sdk.Gauge{Kind: g.Kind, Attribute: sdk.AttributeBackupLateAfter})
 		times := eventTimes(t, g, at)
 		for _, name := range slices.Sorted(maps.Keys(times)) {
-			backups = append(backups, backup{name, times[name], time.Duration(limits[name]) * time.Second})
+			backups = append(backups, backup{g.Kind, name, times[name], time.Duration(limits[name]) * time.Second})
 		}
 	}
 	return backups

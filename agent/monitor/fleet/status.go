@@ -69,10 +69,11 @@ type Target struct {
 	Findings       []Finding              `json:"findings"`       // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
-	Restore        *Restore               `json:"restore,omitempty"`     // nil if no recovery needs a store
-	Window         *monitor.Window        `json:"window,omitempty"`      // nil without a recovery window
-	LastBackup     *monitor.LastBackup    `json:"last_backup,omitempty"` // nil if mqhk keeps no log for backups
-	IsCircular     bool                   `json:"-"`                     // see [monitor.Evidence.IsCircular]
+	Restore        *Restore               `json:"restore,omitempty"`       // nil if no recovery needs a store
+	Window         *monitor.Window        `json:"window,omitempty"`        // nil without a recovery window
+	LastBackup     *monitor.LastBackup    `json:"last_backup,omitempty"`   // nil if mqhk keeps no log for backups
+	SharingGroup   *SharingGroup          `json:"sharing_group,omitempty"` // nil for a queue manager
+	IsCircular     bool                   `json:"-"`                       // see [monitor.Evidence.IsCircular]
 	// ReplicationNotChecked is set for a standby whose replication mqhk cannot see. That is no alarm.
 	ReplicationNotChecked bool `json:"replication_not_checked,omitempty"`
 	// LogBytesFreed24h is the size of the segments that the applies of the last 24 hours have deleted.
@@ -303,6 +304,9 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, aboutHost
 	t.Restore = f.neededRestore(t)
 	t.LastBackup = evidence.LastBackup()
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
+	if target.Group {
+		t.SharingGroup = newSharingGroup(evidence.Watch.Storage, f.runsByTask[t.Name], evidence.Now)
+	}
 	t.IsCircular = evidence.IsCircular()
 	t.isStandby = evidence.Watch.Standby
 	t.ReplicationNotChecked = evidence.Watch.IsReplicationUnchecked()

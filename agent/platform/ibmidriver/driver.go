@@ -50,8 +50,8 @@ func (Driver) Disks(ctx context.Context, querier mq.Querier, target mq.Target) d
 }
 
 // Condition implements [platform.Driver].
-func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, journal observe.JournalLocation) (observe.Condition, error) {
-	return ibmi.ReadCondition(ctx, querier, target.Unlabelled(), journal)
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, request observe.ConditionRequest) (observe.Condition, error) {
+	return ibmi.ReadCondition(ctx, querier, target.Unlabelled(), request.Journal)
 }
 
 // Observe reads the queue manager's journal.

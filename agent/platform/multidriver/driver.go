@@ -49,7 +49,7 @@ func (Driver) Disks(ctx context.Context, querier mq.Querier, target mq.Target) d
 }
 
 // Condition implements [platform.Driver].
-func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ observe.JournalLocation) (observe.Condition, error) {
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ observe.ConditionRequest) (observe.Condition, error) {
 	return multi.ReadCondition(ctx, querier, target.Unlabelled())
 }
 

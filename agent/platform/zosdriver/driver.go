@@ -52,8 +52,8 @@ func (Driver) Traits() platform.Traits {
 }
 
 // Condition implements [platform.Driver].
-func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, _ observe.JournalLocation) (observe.Condition, error) {
-	return zos.ReadCondition(ctx, querier, target)
+func (Driver) Condition(ctx context.Context, querier mq.Querier, target mq.Target, request observe.ConditionRequest) (observe.Condition, error) {
+	return zos.ReadCondition(ctx, querier, target, request)
 }
 
 // Observe reads the archive logs of all members of a queue-sharing group, or of a

@@ -127,7 +127,7 @@ func (e Env) askState(ctx context.Context, last record.Watch) (state instanceSta
 		if err != nil {
 			return err
 		}
-		c, err := other.condition(ctx, target, observe.JournalLocation{})
+		c, err := other.condition(ctx, target, observe.ConditionRequest{})
 		if err != nil {
 			return err
 		}

@@ -96,7 +96,7 @@ func (e Env) isStandby(ctx context.Context, name string, hasSameLog bool) bool {
 	isStandby := hasSameLog
 	e.askOther(ctx, name, func(ctx context.Context, other Env, target mq.Target) error {
 		target.HACluster = false
-		c, err := other.condition(ctx, target, observe.JournalLocation{})
+		c, err := other.condition(ctx, target, observe.ConditionRequest{})
 		if err != nil {
 			return err
 		}

@@ -148,7 +148,7 @@ func (e Env) findSameLog(ctx context.Context, querier mq.Querier, target mq.Targ
 		return found
 	}
 
-	c, err := drivers.For(target).Condition(ctx, querier, target, own.JournalLocation)
+	c, err := drivers.For(target).Condition(ctx, querier, target, observe.ConditionRequest{Journal: own.JournalLocation})
 	activity := own.Activity
 	if err == nil && !c.Standby && c.Start != "" && c.Start != activity.Start {
 		activity = record.Activity{QMID: QueryQMID(ctx, querier, target), Start: c.Start}

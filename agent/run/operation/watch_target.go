@@ -104,6 +104,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	watch.Platform = target.Platform
 	if previous.Platform != "" && previous.Platform != target.Platform { // nothing would check them again
 		watch.Findings = nil
+		watch.Storage = observe.SharedStorage{}
 	}
 	if request.Managed || !previous.Managed { // a trial with --estate says nothing about the configured target
 		watch.Manager = target.Manager
@@ -181,12 +182,15 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c reading
 	if request.Unreachable != nil {
 		return c, now, request.Unreachable
 	}
-	var journal observe.JournalLocation
+	var wanted observe.ConditionRequest
 	if drivers.TraitsOf(target.Platform).LogInPool {
-		journal = e.knownJournal(ctx, target, now)
+		wanted.Journal = e.knownJournal(ctx, target, now)
+	}
+	if target.Group {
+		wanted.Storage, wanted.Depth = e.storageRequest(ctx, request)
 	}
 	err = e.Observe(ctx, target, func(cache *querycache.Cache) error {
-		condition, err := drivers.For(target).Condition(ctx, cache.View(), target, journal)
+		condition, err := drivers.For(target).Condition(ctx, cache.View(), target, wanted)
 		c.Condition = condition
 		if err == nil {
 			c.survey = e.surveyHost(ctx, request, cache)
@@ -199,10 +203,25 @@ func (e Env) readCondition(ctx context.Context, request WatchRequest) (c reading
 	return c, now, err
 }
 
-func (e Env) condition(ctx context.Context, target mq.Target, journal observe.JournalLocation) (observe.Condition, error) {
+// storageRequest returns what earlier watches know about the shared storage of a group, and how much this one reads.
+func (e Env) storageRequest(ctx context.Context, request WatchRequest) (observe.SharedStorage, observe.StorageDepth) {
+	if !request.isRegular() { // the agent's runs must not add to the commands of its watch
+		return observe.SharedStorage{}, observe.SkipStorage
+	}
+	watch, err := e.Ledger.Watch(ctx, request.Target.Name)
+	switch {
+	case err != nil: // that must not end an alarm
+		return observe.SharedStorage{}, observe.SkipStorage
+	case request.InRun: // the next one may be a day away
+		return watch.Storage, observe.AskAboutSuspects
+	}
+	return watch.Storage, observe.AskInTurns
+}
+
+func (e Env) condition(ctx context.Context, target mq.Target, request observe.ConditionRequest) (observe.Condition, error) {
 	var c observe.Condition
 	err := e.Observe(ctx, target, func(cache *querycache.Cache) (err error) {
-		c, err = drivers.For(target).Condition(ctx, cache.View(), target, journal)
+		c, err = drivers.For(target).Condition(ctx, cache.View(), target, request)
 		return err
 	})
 	return c, err
@@ -244,6 +263,9 @@ func withCondition(watch record.Watch, c observe.Condition, now time.Time, after
 	watch.SeenRunning = slices.Compact(seen)
 	watch.Checked = c.Checked
 	watch.DamagedAt = c.DamagedAt
+	if c.Storage != nil {
+		watch.Storage = *c.Storage
+	}
 	watch.Findings = finding.Limit(c.OpenFindings(watch.Findings))
 	log := c.Disks.Of(disk.Log)
 	if log.Error == "" {
@@ -293,6 +315,7 @@ func isRepetition(stored, watch record.Watch) bool {
 		watch.Activity.QMID == stored.Activity.QMID &&
 		watch.Activity.FirstSeen.Equal(stored.Activity.FirstSeen) &&
 		watch.DamagedAt == stored.DamagedAt &&
+		watch.Storage.Equal(stored.Storage) &&
 		slices.Equal(watch.SeenRunning, stored.SeenRunning) &&
 		slices.EqualFunc(watch.Disks, stored.Disks, disk.Disk.IsJudgedLike) &&
 		slices.Equal(watch.Checked, stored.Checked) &&

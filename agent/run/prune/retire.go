@@ -36,7 +36,7 @@ var ErrExists = errors.New("it needs its copies")
 // CheckDeleted returns nil if the target's host confirms that the queue manager was deleted. A
 // stopped one needs its copies as much as a running one.
 func CheckDeleted(ctx context.Context, querier mq.Querier, target mq.Target) error {
-	condition, err := drivers.For(target).Condition(ctx, querier, target, observe.JournalLocation{})
+	condition, err := drivers.For(target).Condition(ctx, querier, target, observe.ConditionRequest{})
 	switch {
 	case err != nil:
 		return err

@@ -13,8 +13,9 @@ import (
 
 // ReadCondition reads which members are down or without Db2, whose active logs are filling up, and
 // which structures have failed. That takes DISPLAY GROUP, DISPLAY LOG and DISPLAY CFSTATUS, and no
-// job. The error means that no member is known to be active.
-func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (observe.Condition, error) {
+// job. On request, it also reads whether the structures and their data sets have room. The error means
+// that no member is known to be active.
+func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target, request observe.ConditionRequest) (observe.Condition, error) {
 	group, err := Read(ctx, querier, target, Logs)
 	if err != nil {
 		return observe.Condition{}, err
@@ -49,18 +50,30 @@ func ReadCondition(ctx context.Context, querier mq.Querier, target mq.Target) (o
 
 	states := readStructureStates(ctx, querier, target)
 	c.Findings = append(c.Findings, states.failedStructureFindings()...)
+	if target.Group && request.Depth != observe.SkipStorage {
+		c.Storage = new(readSharedStorage(ctx, querier, target, &group, &states, request))
+		c.Findings = append(c.Findings, storageFindings(group.Name, *c.Storage)...)
+	}
 	c.HasEnded = func(s finding.Subject) bool {
+		if isAboutStorage(s) { // not in Checked, because a run also reads the catalog and the console
+			return c.Storage != nil || !target.Group
+		}
 		if s.Code == finding.StructureFailed { // not in Checked, because a run reports a failed data set under the same name
 			return states.isSoundOrDeleted(s.Object)
 		}
 		name, _, _ := strings.Cut(s.Object, "/")
-		m, isListed := group.Member(name)
-		if !isListed {
-			return !group.Unrecognised.Has(Members)
-		}
-		return m.isIdleSpare()
+		return group.isOutOfUse(name)
 	}
 	return c, nil
+}
+
+// isOutOfUse reports whether a member has left the group, or is an idle spare.
+func (g *Group) isOutOfUse(member string) bool {
+	m, isListed := g.Member(member)
+	if !isListed {
+		return !g.Unrecognised.Has(Members)
+	}
+	return m.isIdleSpare()
 }
 
 // isIdleSpare reports whether m is stopped and need not run. It may never start again, so its
@@ -101,8 +114,14 @@ func (g *Group) isSoundOrDeleted(structure string) bool {
 	if s, isListed := g.Structure(structure); isListed {
 		return slices.Contains(structureStatus.healthy, s.Status)
 	}
+	return g.isDeleted(structure)
+}
+
+// isDeleted reports whether a complete list of the states lacks a structure.
+func (g *Group) isDeleted(structure string) bool {
+	_, isListed := g.Structure(structure)
 	hasReply := g.Admin.Status != "" || len(g.Structures) > 0
-	return hasReply && len(g.Findings) == 0
+	return structure != AdminStructure && !isListed && hasReply && len(g.Findings) == 0
 }
 
 // memberFindings reports the members that are down or not connected to Db2.

@@ -137,7 +137,7 @@ func TestCondition(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return zos.ReadCondition(t.Context(), parsed.Player(), parsed.Targets()[0])
+		return zos.ReadCondition(t.Context(), parsed.Player(), parsed.Targets()[0], observe.ConditionRequest{})
 	}
 	if c, err := read(""); err == nil {
 		t.Errorf("without a response: got %+v", c)
@@ -175,7 +175,7 @@ func TestConditionWarnsOfUnrecognisedReply(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c, err := zos.ReadCondition(t.Context(), parsed.Player(), parsed.Targets()[0])
+		c, err := zos.ReadCondition(t.Context(), parsed.Player(), parsed.Targets()[0], observe.ConditionRequest{})
 		if err != nil || len(c.Findings) != 1 || c.Findings[0].Object != reply || c.Findings[0].Severity != finding.Warning {
 			t.Errorf("%s: got %v, %v", reply, c.Findings, err)
 		}

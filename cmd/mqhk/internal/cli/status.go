@@ -264,6 +264,20 @@ func writeLastBackups(out *cliutil.Text, targets []*fleet.Target, verbose bool) 
 	}
 }
 
+// writeSharingGroups shows the oldest structure backup and the fullest data set of each group.
+func writeSharingGroups(out *cliutil.Text, targets []*fleet.Target) {
+	hasLines := false
+	for _, target := range targets {
+		if g := target.SharingGroup; g != nil && g.String() != "" {
+			out.Wrapped(continuation, target.Name+": "+g.String())
+			hasLines = true
+		}
+	}
+	if hasLines {
+		out.Printf("\n")
+	}
+}
+
 func writeTasks(out *cliutil.Text, targets []*fleet.Target) {
 	var table cliutil.Table
 	table.Row("TARGET", "STATE", "TASK", "LAST SUCCESS", "LAST RUN", "MODE", "OUTCOME")
@@ -287,6 +301,7 @@ func writeStatus(out *cliutil.Text, status service.Status, verbose bool) {
 		writePromises(out, status.Targets)
 	}
 	writeRestores(out, status.Targets, verbose)
+	writeSharingGroups(out, status.Targets)
 	writeWindows(out, status.Targets, verbose)
 	writeLastBackups(out, status.Targets, verbose)
 	if verbose {
