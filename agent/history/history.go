@@ -1,7 +1,8 @@
 // Package history summarizes the runs that a ledger has recorded.
 //
 // A run is "idle" if it has succeeded and changed nothing. A dry run is idle only if an apply
-// would change nothing either.
+// would change nothing either. A run is "routine" if it has no alarm, and has only backed up or checked
+// the structures of queue-sharing groups. A group has such runs every hour.
 package history
 
 import (
@@ -38,7 +39,8 @@ type Run struct {
 	HasPlannedChanges bool `json:"-"`
 	IsFirstRun        bool `json:"-"` // see [record.Record.IsFirstRun]
 
-	isIdle bool
+	isIdle  bool
+	routine Routine
 }
 
 // Runs returns the runs in l that match filter, newest first. If the filter names targets, the
@@ -72,6 +74,7 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 		s.HasPlannedChanges = slices.ContainsFunc(rec.Targets, func(t record.Target) bool { return rec.IsDryRun(t) && hasChanges(t) })
 		s.IsFirstRun = rec.IsFirstRun()
 		s.isIdle = isIdle(rec, counts)
+		s.routine = routineOf(rec)
 		if !r.DryRun && !r.Finished.IsZero() && r.Mode != RestoreMode {
 			s.Done = &counts
 		}
@@ -80,46 +83,15 @@ func Runs(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) ([]Run, e
 	return summaries, err
 }
 
-// batchSize is the number of runs that RunsWithoutIdle reads at a time.
-const batchSize = 100
-
-// RunsWithoutIdle is like [Runs], but leaves out the idle runs, which do not count towards the limit
-// of filter. It returns how many it has left out before it reached that limit.
-func RunsWithoutIdle(ctx context.Context, l *ledger.Ledger, filter ledger.Filter) (runs []Run, idle int, err error) {
-	limit := filter.Limit
-	filter.Limit = batchSize
-	runs = []Run{}
-	for {
-		batch, err := Runs(ctx, l, filter)
-		if err != nil {
-			return nil, 0, err
-		}
-		for _, r := range batch {
-			if r.isIdle {
-				idle++
-				continue
-			}
-			runs = append(runs, r)
-			if len(runs) == limit {
-				return runs, idle, nil
-			}
-		}
-		if len(batch) < batchSize {
-			return runs, idle, nil
-		}
-		filter.Before = batch[len(batch)-1].ID
-	}
+// isOrdinary reports whether a run has done all its work, and is no event in itself, such as a restore.
+func isOrdinary(rec record.Record) bool {
+	return (rec.Run.Outcome == record.Done || rec.Run.Outcome == record.Planned) &&
+		slices.Contains([]string{"plan", "apply", "verify", ledger.PruneMode}, rec.Run.Mode) &&
+		!slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun })
 }
 
 func isIdle(rec record.Record, counts ActionCounts) bool {
-	switch {
-	case rec.Run.Outcome != record.Done && rec.Run.Outcome != record.Planned:
-		return false
-	case !slices.Contains([]string{"plan", "apply", "verify", ledger.PruneMode}, rec.Run.Mode):
-		return false // a restore or a retirement is an event in itself
-	case counts.Marked > 0:
-		return false
-	case slices.ContainsFunc(rec.Run.Skipped, func(s record.Skipped) bool { return !s.AlreadyRun }):
+	if !isOrdinary(rec) || counts.Marked > 0 {
 		return false
 	}
 	// A standby also blocks deletion, but only as info.
@@ -132,8 +104,10 @@ func isIdle(rec record.Record, counts ActionCounts) bool {
 // hasChanges reports whether a task has changed something, or has planned to.
 func hasChanges(t record.Target) bool {
 	isChange := func(a record.Action) bool { return a.Kind != sdk.KindAlert }
-	return slices.ContainsFunc(t.Actions, isChange) || t.GoesOn() || t.Totals.Eligible()+t.Totals.RemovedByMQ > 0
+	return slices.ContainsFunc(t.Actions, isChange) || t.GoesOn() || removesLog(t)
 }
+
+func removesLog(t record.Target) bool { return t.Totals.Eligible()+t.Totals.RemovedByMQ > 0 }
 
 // appendNew appends item unless list contains it.
 func appendNew(list []string, item string) []string {

@@ -182,20 +182,17 @@ func (s *Service) History(ctx context.Context, filter ledger.Filter) ([]history.
 	return runs, err
 }
 
-// HistoryWithoutIdle is like [Service.History], but only counts the idle runs; see [history.RunsWithoutIdle].
-func (s *Service) HistoryWithoutIdle(ctx context.Context, filter ledger.Filter) (runs []history.Run, idle int, err error) {
+// HistoryListing is like [Service.History], for people; see [history.List]. Without a ledger, it has nil rows.
+func (s *Service) HistoryListing(ctx context.Context, filter ledger.Filter, view history.View) (history.Listing, error) {
 	filter.Target = withoutPlatform(filter.Target)
-	runs, err = readLedger(ctx, s, func(l *ledger.Ledger) (listed []history.Run, err error) {
-		listed, idle, err = history.RunsWithoutIdle(ctx, l, filter)
-		return listed, err
-	})
+	list, err := readLedger(ctx, s, func(l *ledger.Ledger) (history.Listing, error) { return history.List(ctx, l, filter, view) })
 	if errors.Is(err, ledger.ErrNotExist) {
-		return nil, 0, nil
+		return history.Listing{}, nil
 	}
-	if len(runs)+idle == 0 {
+	if len(list.Rows)+list.Idle == 0 {
 		s.warnIfUnknown(ctx, filter.Target)
 	}
-	return runs, idle, err
+	return list, err
 }
 
 // HistoryTargets returns the names of the targets that patterns select. Besides the configured

@@ -258,13 +258,16 @@ func (h *handler) target(r *http.Request) (data targetData, err error) {
 
 type runsData struct {
 	Runs   []history.Run `json:"runs"`
+	Rows   []history.Row `json:"-"`              // instead of Runs, for the page
+	AllURL string        `json:"-"`              // of the same page without folded rows
+	IsAll  bool          `json:"-"`              // the parameter "all"
 	Next   string        `json:"next,omitempty"` // URL of the older runs
 	Search string        `json:"-"`              // the parameter "target"
 	Filter ledger.Filter `json:"-"`
 }
 
 // RunURL returns the link to a run. It leads to the part about the target for which the runs are listed.
-func (d runsData) RunURL(r history.Run) string {
+func (d runsData) RunURL(r history.Row) string {
 	path := "/runs/" + url.PathEscape(r.ID)
 	if names := d.Filter.TargetNames(); len(names) > 0 {
 		return path + "?" + url.Values{"target": names}.Encode()
@@ -295,7 +298,25 @@ func findTargets(targets []*fleet.Target, search string) []string {
 	return []string{search}
 }
 
-func (h *handler) runs(r *http.Request) (data runsData, err error) {
+// runs returns every run, because programs expect that.
+func (h *handler) runs(r *http.Request) (runsData, error) {
+	data, err := h.listRuns(r, history.EveryRun)
+	data.Runs = []history.Run{}
+	for _, row := range data.Rows {
+		data.Runs = append(data.Runs, row.Run)
+	}
+	return data, err
+}
+
+// runsPage folds the routine runs, unless the parameter "all" is set.
+func (h *handler) runsPage(r *http.Request) (runsData, error) {
+	if r.FormValue("all") != "" {
+		return h.listRuns(r, history.EveryRun)
+	}
+	return h.listRuns(r, history.Folded)
+}
+
+func (h *handler) listRuns(r *http.Request, view history.View) (data runsData, err error) {
 	limit, err := intParameter(r, "limit", defaultLimit, 1, maxLimit)
 	if err != nil {
 		return data, err
@@ -304,16 +325,17 @@ func (h *handler) runs(r *http.Request) (data runsData, err error) {
 	if l == nil {
 		return data, daemon.ErrNoLedger
 	}
-	// One more run shows whether there is another page.
-	data.Filter = ledger.Filter{Before: r.FormValue("before"), Limit: limit + 1}
+	data.AllURL = withParameter(r, "all", "1")
+	data.IsAll = view == history.EveryRun
+	data.Filter = ledger.Filter{Before: r.FormValue("before"), Limit: limit}
 	data.Search = strings.TrimSpace(r.FormValue("target"))
 	if data.Search != "" {
 		data.Filter.MoreTargets = findTargets(h.status(r).Targets, data.Search)
 	}
-	data.Runs, err = history.Runs(r.Context(), l, data.Filter)
-	if len(data.Runs) > limit {
-		data.Runs = data.Runs[:limit]
-		data.Next = withParameter(r, "before", data.Runs[limit-1].ID)
+	list, err := history.List(r.Context(), l, data.Filter, view)
+	data.Rows = list.Rows
+	if list.Before != "" {
+		data.Next = withParameter(r, "before", list.Before)
 	}
 	return data, err
 }

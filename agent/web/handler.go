@@ -53,7 +53,7 @@ func NewHandler(ctx context.Context, d *daemon.Daemon, metrics http.Handler) htt
 
 	mux.Handle("/{$}", endpoint(h, h.fleet, asPage[fleetData]("fleetPage")))
 	mux.Handle("/targets/{name}", endpoint(h, h.target, asPage[targetData]("targetPage")))
-	mux.Handle("/runs", endpoint(h, h.runs, asPage[runsData]("runsPage")))
+	mux.Handle("/runs", endpoint(h, h.runsPage, asPage[runsData]("runsPage")))
 	mux.Handle("/runs/{id}", endpoint(h, h.run, writeReport))
 
 	mux.Handle(apiPrefix+"/fleet", endpoint(h, h.fleet, asJSON))

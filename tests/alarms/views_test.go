@@ -35,14 +35,19 @@ func (s *site) status() *fleet.Target {
 	return status.Targets[0]
 }
 
-// dashboard returns the problems on the page of a target.
-func (s *site) dashboard(target string) string {
+// get returns a page of the dashboard.
+func (s *site) get(path string) string {
 	response := httptest.NewRecorder()
 	s.withDaemon(func(d *daemon.Daemon) {
-		request := httptest.NewRequestWithContext(s.Context(), http.MethodGet, "/targets/"+target, nil)
+		request := httptest.NewRequestWithContext(s.Context(), http.MethodGet, path, nil)
 		web.NewHandler(s.Context(), d, http.NotFoundHandler()).ServeHTTP(response, request)
 	})
-	problems, _, _ := strings.Cut(response.Body.String(), `<section id="promises">`)
+	return response.Body.String()
+}
+
+// dashboard returns the problems on the page of a target.
+func (s *site) dashboard(target string) string {
+	problems, _, _ := strings.Cut(s.get("/targets/"+target), `<section id="promises">`)
 	return html.UnescapeString(strings.NewReplacer("<kbd>", "`", "</kbd>", "`").Replace(problems))
 }
 

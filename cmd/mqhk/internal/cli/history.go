@@ -36,7 +36,8 @@ report of that run, in any --format. A run ID begins with the start time in UTC.
 
 The list leaves out the successful runs that changed nothing, and counts them in its
 last line. A dry run is listed if it would change something, or has found a critical
-problem. With --all, and in JSON, no run is left out.`,
+problem. Runs that only took structure backups on z/OS, without any warning, share
+one line, which has the ID of the newest. With --all, and in JSON, every run is listed.`,
 		Example: `  mqhk history ORDERS --outcome failed
   mqhk history --since 7d
   mqhk history --format json 20260528T000001.114Z-3fa2b1`,
@@ -61,7 +62,7 @@ problem. With --all, and in JSON, no run is left out.`,
 	cmd.Flags().StringVar(&filter.Target, "target", "", "list only runs on `TARGET`; with a run ID, show only that target")
 	cmd.Flags().StringVar((*string)(&filter.Outcome), "outcome", "", "list only runs with this `OUTCOME`: planned, done, partial, failed, interrupted, skipped or unfinished")
 	cmd.Flags().IntVar(&filter.Limit, "limit", 20, "maximum `NUMBER` of runs to list, or 0 for all; with --since or --all, there is no limit unless it is set")
-	cmd.Flags().BoolVar(&all, "all", false, "also list the successful runs that changed nothing")
+	cmd.Flags().BoolVar(&all, "all", false, "list every run, also routine structure backups and the successful runs that changed nothing")
 	period.add(cmd)
 	addVerboseFlag(cmd, &verbose)
 	cmd.AddCommand(a.historyDeletionsCommand(), a.historyVerifyCommand(), a.historyAcceptCommand(), a.historyImportCommand())
@@ -134,45 +135,53 @@ func (a *app) historyList(ctx context.Context, filter ledger.Filter, all bool) e
 	if err != nil {
 		return err
 	}
-	var runs []history.Run
-	var idle int
-	if all || format != report.Text {
-		runs, err = a.Service().History(ctx, filter)
-	} else {
-		runs, idle, err = a.Service().HistoryWithoutIdle(ctx, filter)
+	location := a.Service().LedgerLocation()
+	if format != report.Text {
+		runs, err := a.Service().History(ctx, filter)
+		if err != nil {
+			return err
+		}
+		return a.PrintText(map[string]any{"schema": "mqhk.history/v1", "ledger": location, "runs": append([]history.Run{}, runs...)}, nil)
 	}
+	view := history.WithoutIdle
+	if all {
+		view = history.EveryRun
+	}
+	list, err := a.Service().HistoryListing(ctx, filter, view)
 	if err != nil {
 		return err
 	}
-	location := a.Service().LedgerLocation()
-	result := map[string]any{"schema": "mqhk.history/v1", "ledger": location, "runs": append([]history.Run{}, runs...)}
-	return a.PrintText(result, func(out *cliutil.Text) {
-		if runs == nil {
+	return a.PrintText(nil, func(out *cliutil.Text) {
+		if list.Rows == nil {
 			out.Printf("no runs recorded: there is no ledger in %s\n", plaintext.Escape(location))
 			return
 		}
-		writeHistory(out, runs, idle)
+		writeHistory(out, list)
 	})
 }
 
-// writeHistory writes a table with one row per run, and the number of idle runs that have no row.
-func writeHistory(out *cliutil.Text, runs []history.Run, idle int) {
-	if len(runs)+idle == 0 {
+// writeHistory writes a table of runs, and then counts those that have no row of their own.
+func writeHistory(out *cliutil.Text, list history.Listing) {
+	if len(list.Rows)+list.Idle == 0 {
 		out.Printf("no matching runs\n")
 		return
 	}
-	if len(runs) > 0 {
-		out.Table(historyTable(runs))
+	if len(list.Rows) > 0 {
+		out.Table(historyTable(list.Rows))
 	}
-	if idle > 0 {
-		out.Printf("Not shown: %s that changed nothing. Add --all to list every run.\n", humanize.Count(idle, "successful run"))
+	const allHint = "Add --all to list every run."
+	switch {
+	case list.Idle > 0:
+		out.Printf("Not shown: %s that changed nothing. %s\n", humanize.Count(list.Idle, "successful run"), allHint)
+	case slices.ContainsFunc(list.Rows, history.Row.IsFolded):
+		out.Printf("%s\n", allHint)
 	}
 }
 
-func historyTable(runs []history.Run) *cliutil.Table {
+func historyTable(rows []history.Row) *cliutil.Table {
 	var table cliutil.Table
 	table.Row("RUN", "MODE", "OUTCOME", "DURATION", "TARGETS", "POLICIES: RESULT")
-	for _, r := range runs {
+	for _, r := range rows {
 		duration := "-"
 		if !r.Finished.IsZero() {
 			duration = r.Finished.Sub(r.Started).Round(time.Second).String()
@@ -181,7 +190,12 @@ func historyTable(runs []history.Run) *cliutil.Table {
 		if shown := 3; len(targets) > shown+1 {
 			targets = append(targets[:shown:shown], fmt.Sprintf("+%d", len(targets)-shown))
 		}
-		table.Row(r.ID, r.Mode, outcomeStatus(r.Outcome), duration, cmp.Or(strings.Join(targets, ","), "-"), formatRunResult(r))
+		result := formatRunResult(r.Run)
+		if r.IsFolded() {
+			duration = "-"
+			result = r.FoldedText() + ", since " + r.Since.UTC().Format("2006-01-02 15:04")
+		}
+		table.Row(r.ID, r.Mode, outcomeStatus(r.Outcome), duration, cmp.Or(strings.Join(targets, ","), "-"), result)
 		if r.Trigger != "" {
 			table.Detailf("triggered: %s", plaintext.Escape(r.Trigger))
 		}
