@@ -142,7 +142,7 @@ func LeavesAlone(list []Policy, target mq.Target) bool {
 	isManaged := func(p Policy) bool {
 		return slices.ContainsFunc(p.Tasks, func(t Task) bool { return t.Matches(target) })
 	}
-	return slices.ContainsFunc(list, func(p Policy) bool { return p.Target == "" && p.Excludes(target) }) && !slices.ContainsFunc(list, isManaged)
+	return slices.ContainsFunc(list, func(p Policy) bool { return p.Excludes(target) }) && !slices.ContainsFunc(list, isManaged)
 }
 
 // UnknownNames returns the unknown names of the policies. A name is known if it matches a configured

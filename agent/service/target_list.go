@@ -50,23 +50,23 @@ func (s *Service) ListTargets(patterns []string) ([]ListedTarget, error) {
 	for _, t := range selected {
 		isSelected[t.Name] = true
 	}
-	sess := &Session{Config: config}
-	site := SitePolicies(config)
 	listed := []ListedTarget{}
 	for _, t := range config.Targets {
 		if !isSelected[t.Name] {
 			continue
 		}
-		own := policies.For(site, t.Name)
+		ofTarget := &policies.Configuration{Policies: policies.For(config.Policies, t.Name)} // there may be a variant for each target
+		own := SitePolicies(ofTarget)
 		entry := ListedTarget{
 			Name: t.Name, QueueManager: t.Manager, Platform: t.Platform, Connection: t.Connection.Kind, Host: t.Connection.Host(),
-			Policies: []string{}, Mode: fleet.ModeOn(t.Target, own), IsExcluded: policies.LeavesAlone(site, t.Target), DefinedAt: t.At.String(),
+			Policies: []string{}, Mode: fleet.ModeOn(t.Target, own), IsExcluded: policies.LeavesAlone(own, t.Target), DefinedAt: t.At.String(),
 		}
 		for _, p := range own {
 			if len(tasksOn(t.Target, p)) > 0 {
 				entry.Policies = append(entry.Policies, p.Name)
 			}
 		}
+		sess := Session{Config: ofTarget}
 		if window, isStated := sess.configuredWindow(t.Target); isStated {
 			entry.WindowSeconds = new(int64(window / time.Second))
 		}
