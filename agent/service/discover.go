@@ -109,10 +109,11 @@ func (s *Session) howToAdd(beside policies.Target) string {
 	if !hasCommand || !isPrintable {
 		return fmt.Sprintf("Add a block for it, like that of %s at %s.", beside.Name, beside.At)
 	}
+	where := ""
 	if s.isOnOtherHost(beside.Name) {
-		return "To add it, run this on that host:\n" + finding.CodeIndent + line
+		where = " on that host"
 	}
-	return "To add it, run:\n" + finding.CodeIndent + line
+	return "To add it, run this command" + where + ", with --all if the queue manager is stopped or a standby:\n" + finding.CodeIndent + line
 }
 
 // initCommand returns the mqhk init that uses the connection of a target. It returns false if flags

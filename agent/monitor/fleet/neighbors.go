@@ -55,7 +55,8 @@ func (r neighborReport) take(target mq.Target) (findings []Finding) {
 	}
 	r.isReported[survey] = true
 	for _, n := range survey.Neighbors {
-		if !n.LogGrows || slices.ContainsFunc(r.byManager[n.Name], func(t policies.Target) bool { return r.mayReach(t, n, beside) }) {
+		canBeAdded := policies.IsManagerName(n.Name, target.Platform) // otherwise nothing could end the warning
+		if !n.LogGrows || !canBeAdded || slices.ContainsFunc(r.byManager[n.Name], func(t policies.Target) bool { return r.mayReach(t, n, beside) }) {
 			continue
 		}
 		if warning, isWanted := r.warning(n, beside); isWanted {
