@@ -1,9 +1,9 @@
 package fleet
 
 import (
-	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
@@ -99,16 +99,22 @@ func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (fin
 	return f.About(n.Name).WithRemedy("%s\nTo leave it alone, add it, and put its name in \"exclude\" in the policy.", add), true
 }
 
-// isLeftAlone reports whether the status omits a target that no task matches. An exclusion in one
-// policy must not hide that another has lost the target, nor hide a log that another target shares.
-func (f *Fleet) isLeftAlone(target mq.Target) bool {
+// isLeftAlone reports whether the status omits a target that no task matches. An exclusion speaks only
+// for its own policy. It must not hide that another policy has lost the target or still changes it,
+// nor hide a log that another target shares.
+func (f *Fleet) isLeftAlone(target mq.Target, now time.Time) bool {
 	if !policies.LeavesAlone(f.config.Policies, target) || f.mayShareLog(target.Name) {
 		return false
 	}
-	runsByTask := f.runsByTask[target.Name]
-	return !slices.ContainsFunc(slices.Collect(maps.Keys(runsByTask)), func(task string) bool {
-		name, _, _ := strings.Cut(task, "/")
-		_, wasLive := runsByTask[task].lostPolicy(task)
-		return wasLive && !slices.ContainsFunc(f.config.Policies, func(p policies.Policy) bool { return p.Name == name && p.Excludes(target) })
-	})
+	var lastLive *Run
+	var livePolicy string
+	for task, runs := range f.runsByTask[target.Name] {
+		_, wasLive := runs.lostPolicy(task)
+		isApplied := runs.lastApply != nil && now.Sub(runs.lastApply.Finished) < maxScheduledAge // as by a cron job with --policy
+		if newest := runs.newest(); (wasLive || isApplied) && newest.Compare(lastLive.orZero()) > 0 {
+			lastLive = newest
+			livePolicy, _, _ = strings.Cut(task, "/")
+		}
+	}
+	return lastLive == nil || slices.ContainsFunc(f.config.Policies, func(p policies.Policy) bool { return p.Name == livePolicy && p.Excludes(target) })
 }

@@ -134,7 +134,7 @@ func (s *Status) Add(findings ...finding.Finding) {
 	if len(s.Targets) > 0 {
 		deciding = slices.Concat(deciding, s.Targets[0].Findings)
 	}
-	hasRun := len(s.Agents) > 0
+	hasRun := len(s.Agents) > 0 && len(s.Excluded) == 0
 	if len(s.Targets) > 0 { // a running agent is no evidence for them
 		hasRun = s.Targets[0].State != monitor.Unknown
 	}
@@ -154,7 +154,7 @@ func (f *Fleet) evaluate(now time.Time) (targets []*Target, excluded []string) {
 		if len(matching) == 0 && f.config.Selected { // another policy may manage it
 			continue
 		}
-		if len(matching) == 0 && f.isLeftAlone(target) {
+		if len(matching) == 0 && f.isLeftAlone(target, now) {
 			excluded = append(excluded, target.Name)
 			continue
 		}

@@ -65,7 +65,7 @@ On Windows, the agent can run as a service. See docs/installing.md.`,
 		},
 	}
 	cmd.AddCommand(a.agentRetireCommand())
-	a.addPolicyFlag(cmd, &selection.Policies)
+	addPolicyFlag(cmd, &selection.Policies)
 	addTargetFlag(cmd, &selection.Targets)
 	cmd.Flags().StringVar(&metricsFile, "metrics-file", "", "write Prometheus metrics every minute to `FILE`, whose name ends in .prom, for node_exporter")
 	cmd.Flags().StringVar(&webOptions.Address, "listen", "", "serve the dashboard, metrics and health checks on `HOST:PORT`, such as 127.0.0.1:9464")

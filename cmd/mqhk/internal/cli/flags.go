@@ -21,7 +21,7 @@ func addSourceFlags(cmd *cobra.Command, source *service.Source, transcriptUsage 
 	cmd.MarkFlagsMutuallyExclusive("transcript", "estate")
 }
 
-func (*app) addPolicyFlag(cmd *cobra.Command, names *[]string) {
+func addPolicyFlag(cmd *cobra.Command, names *[]string) {
 	cmd.Flags().StringArrayVar(names, "policy", nil, "policy `NAME|FILE`; repeatable (default the configuration's policies, else for a dry run the bundled ones)")
 }
 
@@ -31,7 +31,7 @@ func addTargetFlag(cmd *cobra.Command, patterns *[]string) {
 
 // addSelectionFlags adds --policy, --target, --transcript and --estate.
 func (a *app) addSelectionFlags(cmd *cobra.Command, selection *service.Selection) {
-	a.addPolicyFlag(cmd, &selection.Policies)
+	addPolicyFlag(cmd, &selection.Policies)
 	addTargetFlag(cmd, &selection.Targets)
 	addSourceFlags(cmd, &selection.Source, "read the transcript `FILE` instead of connecting to any system")
 }

@@ -157,6 +157,9 @@ func (a *app) historyList(ctx context.Context, filter ledger.Filter, all bool) e
 			return
 		}
 		writeHistory(out, list)
+		if list.Before != "" && len(list.Rows) < filter.Limit {
+			out.Printf("The list ends early, because it has folded so many runs. To see older ones, add --since.\n")
+		}
 	})
 }
 

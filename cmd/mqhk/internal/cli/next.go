@@ -38,7 +38,7 @@ blackout.`,
 		Args: cobra.NoArgs,
 		RunE: func(*cobra.Command, []string) error { return a.printUpcomingRuns(opts) },
 	}
-	a.addPolicyFlag(cmd, &opts.policies)
+	addPolicyFlag(cmd, &opts.policies)
 	cmd.Flags().IntVar(&opts.count, "count", 3, "`NUMBER` of runs to show for each task")
 	cmd.Flags().StringVar(&opts.from, "from", "", "show runs from `TIME` onwards, such as 2026-03-28T00:00:00+01:00; omit the offset for local time (default now)")
 	return cmd

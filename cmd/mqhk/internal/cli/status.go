@@ -74,7 +74,7 @@ finding, and 3 if nothing has run or the command itself fails.`,
 			return a.status(cmd.Context(), opts)
 		},
 	}
-	a.addPolicyFlag(cmd, &opts.Policies)
+	addPolicyFlag(cmd, &opts.Policies)
 	addTargetFlag(cmd, &opts.Targets)
 	addEstateFlag(cmd, &opts.Source)
 	cmd.Flags().BoolVarP(&opts.verbose, "verbose", "v", false, "also show the disks, promises and tasks of each target, every related finding, and the IDs of runs")
@@ -98,7 +98,7 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 	} else if err != nil {
 		return err
 	}
-	if opts.isMonitor && status.State == monitor.Unknown && len(status.Agents) == 0 {
+	if opts.isMonitor && status.State == monitor.Unknown && len(status.Agents) == 0 && !isAllExcluded(status) {
 		status.Add(finding.New(finding.RunOverdue, "%s; check --state and --policy", noRunText(status)))
 	}
 	alarm := cliutil.Exit(cliutil.ExitCritical, nil)
@@ -114,7 +114,17 @@ func (a *app) status(ctx context.Context, opts statusOptions) error {
 	return alarm
 }
 
-func noRunText(status service.Status) string { return "no run is recorded in " + status.Ledger }
+// noRunText says why the state is unknown.
+func noRunText(status service.Status) string {
+	if isAllExcluded(status) {
+		return "every selected target is excluded, so mqhk knows nothing about it"
+	}
+	return "no run is recorded in " + status.Ledger
+}
+
+func isAllExcluded(status service.Status) bool {
+	return len(status.Targets) == 0 && len(status.Excluded) > 0
+}
 
 // statusFindings returns the problems of mqhk and of all targets, worst first.
 func statusFindings(status service.Status, verbose bool) []fleet.Finding {

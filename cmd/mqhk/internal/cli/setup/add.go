@@ -53,6 +53,9 @@ func (a *app) configureHosts(ctx context.Context, r *result, created *createdPat
 		}
 		for _, manager := range found.managers {
 			t := known.classify(manager, found.host, a.all)
+			if path, text := a.commentedFile(t); t.isWanted && path != "" && !found.isNamedIn(text) {
+				known.renameNamesake(&t, "that is commented out in "+path, found.host)
+			}
 			if t.isWanted && slices.Contains(retired, t.label()) {
 				t.skip("retired; to add it again, first run: mqhk target retire " + t.label() + " --undo")
 				t.isWanted = false
@@ -138,21 +141,38 @@ func (a *app) writeTarget(r *result, created *createdPaths, t *target) error {
 	if !t.isWanted {
 		return nil
 	}
-	stem := t.label()
-	if strings.EqualFold(stem, policyFileStem) { // some file systems ignore the letter case
-		stem += "-target"
+	if path, _ := a.commentedFile(*t); path != "" {
+		t.File = path
+		if t.Enabled {
+			t.skip("to include it, remove the # from its block")
+		}
+		return nil
 	}
-	for path := range existingFiles(a.ConfigDir(), stem) {
-		if text, _ := os.ReadFile(path); strings.Contains(string(text), commentOut(t.header())) {
-			t.File = path
-			if t.Enabled {
-				t.skip("to include it, remove the # from its block")
-			}
-			return nil
+	t.File = unusedFile(a.ConfigDir(), t.fileStem())
+	return r.addFile(created, t.File, t.HCL)
+}
+
+func (t target) fileStem() string {
+	if strings.EqualFold(t.label(), policyFileStem) { // some file systems ignore the letter case
+		return t.label() + "-target"
+	}
+	return t.label()
+}
+
+// commentedFile returns the file in which a target with the label of t is commented out, or "".
+func (a *app) commentedFile(t target) (path, text string) {
+	for path := range existingFiles(a.ConfigDir(), t.fileStem()) {
+		if content, _ := os.ReadFile(path); strings.Contains(string(content), commentOut(t.header())) {
+			return path, string(content)
 		}
 	}
-	t.File = unusedFile(a.ConfigDir(), stem)
-	return r.addFile(created, t.File, t.HCL)
+	return "", ""
+}
+
+// isNamedIn reports whether the text of a block may be for this host.
+func (h host) isNamedIn(text string) bool {
+	name := h.block.RemoteHost()
+	return name == "" || strings.Contains(strings.ToLower(text), quote(name))
 }
 
 // nothingUsable returns the error of an init that has found nothing to configure.

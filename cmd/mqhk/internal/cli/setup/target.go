@@ -91,6 +91,21 @@ type knownTarget struct {
 	where string // such as "at mqhk.d/QM1.hcl:2"
 }
 
+// isSame reports whether c is the queue manager or group that was found on a host.
+func (c knownTarget) isSame(found target, h host) bool {
+	switch {
+	case !c.Owns(found.Name):
+		return false
+	case h.block.Kind != "mqweb":
+		return service.Reaches(c.Connection, h.block, found.Data)
+	case c.Platform != mq.ZOS:
+		return false
+	case len(found.Members) > 0: // any system of the sysplex may have an mqweb server
+		return slices.ContainsFunc(found.Members, c.Owns)
+	}
+	return c.Group || c.Connection.Host() == "" || strings.EqualFold(c.Connection.Host(), h.block.Host())
+}
+
 type knownTargets struct{ list []knownTarget }
 
 func newKnownTargets(config *policies.Configuration) *knownTargets {
@@ -111,15 +126,14 @@ func (k *knownTargets) add(t target, h host) {
 // classify compares a queue manager with the known targets. If all is set, it also enables one that
 // cannot be queried now.
 func (k *knownTargets) classify(manager platform.QueueManager, h host, all bool) target {
-	t := target{QueueManager: manager, Address: h.address, Enabled: manager.Problem == "" || all}
+	hasPlatform := manager.Platform != "" // mqweb cannot tell that of a stopped queue manager
+	t := target{QueueManager: manager, Address: h.address, Enabled: hasPlatform && (manager.Problem == "" || all)}
 	t.isWanted = t.Enabled
 	label := policies.LabelFor(t.Name)
 	if label != t.Name {
 		t.Label = label
 	}
-	same := slices.IndexFunc(k.list, func(c knownTarget) bool {
-		return c.Owns(t.Name) && (t.Platform == mq.ZOS && c.Platform == mq.ZOS || service.Reaches(c.Connection, h.block, t.Data))
-	})
+	same := slices.IndexFunc(k.list, func(c knownTarget) bool { return c.isSame(t, h) })
 	namesake := slices.IndexFunc(k.list, func(c knownTarget) bool { return c.Name == label || c.Owns(t.Name) })
 	switch {
 	case same >= 0:
@@ -129,6 +143,7 @@ func (k *knownTargets) classify(manager platform.QueueManager, h host, all bool)
 		if k.list[same].ManagerName() == t.Name && k.list[same].Name != t.Name {
 			t.Label = k.list[same].Name
 		}
+	case !hasPlatform:
 	case !t.hasValidNames():
 		t.skip("a configuration cannot contain this name")
 		t.isWanted = false
@@ -136,16 +151,21 @@ func (k *knownTargets) classify(manager platform.QueueManager, h host, all bool)
 			t.Problem += "; use mqhk collector and plan from its transcript"
 		}
 	case namesake >= 0 && t.Platform == mq.ZOS: // a z/OS target cannot have a label
-		t.skip("the target " + k.list[namesake].where + " has this name; give that target another label, or use another configuration directory")
+		t.skip("the target " + k.list[namesake].where + " has this name; if this is another queue manager or group, it needs a configuration directory of its own")
 		t.isWanted = false
 	case namesake >= 0: // it may be the same queue manager at another address
-		t.skip("the target " + k.list[namesake].where + " has this name; include it only if it is a different queue manager, or another instance")
-		t.Label = k.unusedLabel(label, h.block.RemoteHost())
+		k.renameNamesake(&t, k.list[namesake].where, h)
 		t.isUnavailable = !t.isWanted
 	default:
 		t.isUnavailable = !t.isWanted
 	}
 	return t
+}
+
+// renameNamesake gives t another label, and leaves it to an operator to include it.
+func (k *knownTargets) renameNamesake(t *target, where string, h host) {
+	t.skip("the target " + where + " has this name; include it only if it is a different queue manager, or another instance")
+	t.Label = k.unusedLabel(policies.LabelFor(t.Name), h.block.RemoteHost())
 }
 
 // unusedLabel returns a label such as QM1-mq2.example.com, which stays the same when init runs again,
