@@ -236,7 +236,7 @@ func (n targetName) suggestion(known []mq.Target) string {
 	if strings.Contains(n.text, "/") {
 		names = mapSlice(known, mq.Target.String)
 	}
-	return suggest(n.text, slices.Compact(names))
+	return suggest(n.text, slices.Compact(slices.Sorted(slices.Values(names))))
 }
 
 // checkTargetNames warns of a target block without effect, and of a pattern that matches no target but

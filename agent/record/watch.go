@@ -24,6 +24,8 @@ type Watch struct {
 	Manager  string      `json:"manager,omitempty"` // the queue manager's name, if Target is a label
 	Estate   string      `json:"estate,omitempty"`  // the directory of a simulated target
 	Host     string      `json:"host"`              // that made the last attempt
+	// Machine is the target's own host, as its connection names it. Only a run sets it.
+	Machine string `json:"machine,omitempty"`
 	// Managed is set once the target was in a configuration, not only named with --estate or
 	// --transcript.
 	Managed bool      `json:"managed,omitempty"`

@@ -36,7 +36,7 @@ func TestNeighborWithTheNameOfATarget(t *testing.T) {
 	s.configure(onlyTheLog + s.prefixTarget("a", "QM1", "a") + s.prefixTarget("a", "QM2", "alias") + s.prefixTarget("b", "QM3", "b"))
 	s.run(0, "run")
 	status := s.run(3, "status")
-	s.match(status, `(?m)^QM1 +ok`, `(?m)^QM2 +ok`, `not-configured QM3: .*QM2`, `Add a block for it, like that of QM3`)
+	s.match(status, `(?m)^QM1 +ok`, `(?m)^QM2 +ok`, `not-configured QM3: .*QM2`, `Add a block for it, like that of QM3`, `needs a label`)
 }
 
 // TestRequestsThroughPrefix counts the one command that lists the queue managers of a host.

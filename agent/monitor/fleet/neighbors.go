@@ -80,23 +80,25 @@ func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, b
 	return slices.ContainsFunc(theirs.Neighbors, func(other observe.Neighbor) bool { return other.Name == beside.ManagerName() })
 }
 
-// warning returns false for a former target that the status still lists itself, or that an operator
-// has retired as one that lives on.
+// warning returns false for a former target of the same host that the status still lists itself, or that
+// an operator has retired as one that lives on.
 func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (finding.Finding, bool) {
 	label := policies.LabelFor(n.Name)
-	var former record.Watch
-	if _, isInUse := r.byLabel[label]; !isInUse {
-		former = r.watches[label]
-	}
 	add := r.config.HowToAdd(beside)
+	leave := `To leave it alone, add it, and put its name in "exclude" in the policy.`
+	_, isInUse := r.byLabel[label]
+	former := r.watches[label]
+	wasHere := former.Machine == "" || former.Machine == r.watches[beside.Name].Machine
 	switch {
-	case former.Retired != nil && !former.Retired.KeepsCopies:
-		add = "It was retired as deleted, so first run `mqhk target retire " + label + " --undo`. " + add
-	case former.Retired != nil, former.Managed:
+	case isInUse:
+		leave = `Another target has this name, so this one needs a label. To leave it alone, add it, and put that label in "exclude" in the policy.`
+	case wasHere && (former.Retired == nil && former.Managed || former.Retired != nil && former.Retired.KeepsCopies):
 		return finding.Finding{}, false
+	case former.Retired != nil:
+		add = "A retired target has this name, so first run `mqhk target retire " + label + " --undo`. " + add
 	}
 	f := finding.New(finding.NotConfigured, "the queue manager %s on the same host is not configured, and MQ never removes its log", n.Name)
-	return f.About(n.Name).WithRemedy("%s\nTo leave it alone, add it, and put its name in \"exclude\" in the policy.", add), true
+	return f.About(n.Name).WithRemedy("%s\n%s", add, leave), true
 }
 
 // isLeftAlone reports whether the status omits a target that no task matches. An exclusion speaks only

@@ -109,6 +109,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 	if request.Managed || !previous.Managed { // a trial with --estate says nothing about the configured target
 		watch.Manager = target.Manager
 		watch.Estate = e.AbsoluteEstate(target)
+		watch.Machine = cmp.Or(e.Machines[target.Name], watch.Machine)
 	}
 	watch.Host = e.Host
 	watch.Interval = request.Interval

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"slices"
 	"strings"
@@ -79,10 +80,22 @@ func (a *app) configureHosts(ctx context.Context, r *result, created *createdPat
 			return err
 		}
 	}
-	if len(service.SitePolicies(config)) > 0 {
-		return nil
+	if len(service.SitePolicies(config)) == 0 {
+		if err := a.writePolicy(r, created, ""); err != nil {
+			return err
+		}
 	}
-	return a.writePolicy(r, created, "")
+	return a.checkResult()
+}
+
+// checkResult returns an error if a new target conflicts with a policy. An agent would then delete nothing.
+func (a *app) checkResult() error {
+	svc := a.Service()
+	svc.Log = slog.New(slog.DiscardHandler) // the warnings were shown before
+	if _, err := svc.LoadConfig(); err != nil {
+		return cliutil.Usagef("nothing was added, because the configuration would become invalid:\n%v", err)
+	}
+	return nil
 }
 
 // check returns why init can add nothing from a host, or nil.
