@@ -129,9 +129,9 @@ func (s *exampleSite) addTargets() {
 		return
 	}
 	s.run("sim init QM1 --platform multiplatforms --pages 64 --no-sync --configure")
-	for _, name := range []string{"QMTEST", "BUSY", "NEW1"} {
+	for _, name := range []string{"QMTEST", "BUSY", "NEW1", "TEST*"} {
 		if strings.Contains(s.example, name) {
-			s.run("sim init " + name + " --platform multiplatforms --pages 64 --configure")
+			s.run("sim init " + strings.TrimSuffix(name, "*") + " --platform multiplatforms --pages 64 --configure")
 		}
 	}
 	if strings.Contains(s.example, `"ibmi/`) || strings.Contains(s.example, `target "ORDERS"`) {

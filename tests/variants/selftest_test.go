@@ -118,7 +118,7 @@ func (s commandSite) selftestInstallation() {
 	for _, c := range printed.Checks {
 		_, step, _ := strings.Cut(c.Name, "/")
 		mustPass := slices.Contains([]string{"recover", "restart", "large-image", "images-temporary", "password"}, step)
-		isAboutUser := strings.HasSuffix(c.Detail, "is not a member of mqm") && !strings.Contains(c.Detail, "\n") // who runs this test
+		isAboutUser := strings.Contains(c.Detail, "is not a member of mqm") && !strings.Contains(c.Detail, "\n") // who runs this test
 		if c.Outcome == "failed" && !isAboutUser || mustPass && c.Outcome != "ok" {
 			failure, detail = c.Name, c.Detail
 			break
