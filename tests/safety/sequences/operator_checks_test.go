@@ -248,6 +248,7 @@ func (o *operator) checkDeletions(t *target, before systemState, v visit, start 
 
 // health is the output of mqhk status.
 type health struct {
+	Excluded []string
 	State    string
 	Findings []alarm
 	Targets  []targetHealth
@@ -292,6 +293,14 @@ func (o *operator) checkStatus() {
 	o.trace[len(o.trace)-1] = fmt.Sprintf("# status at %s: exit %d, %v", o.now.Format(simTime), r.status, status.Targets)
 	allSound := true
 	for _, t := range o.targets {
+		if slices.Contains(status.Excluded, t.name) {
+			if o.nightly.exclude != t.name || len(o.policiesOf(t)) > 0 || o.damage["policy"] != intact {
+				o.failStatus("check 1: %s is left alone, but the operator has not asked for that", t.name)
+			}
+			o.counts["check 1: left alone, because it is excluded"]++
+			allSound = false // if no other target is left, the state is unknown
+			continue
+		}
 		o.checkAlarmsEnd(t, status)
 		o.checkAlarmsStay(t, status)
 		if t.retired && o.damage[t.file] != intact {

@@ -42,6 +42,7 @@ func TestOperatorIncidents(t *testing.T) {
 		}
 		for _, name := range []string{
 			"check 1: not ok, because its disk is full", "check 1: not ok, because it is stopped", "check 1: ok, and recovered",
+			"check 1: left alone, because it is excluded",
 			"check 2: segments were deleted", "check 2: an apply under several policies", "check 3: nothing is wrong, and ok",
 			"check 4: the agent has ended an alarm", "check 4: the agent has ended an alarm, given 70 minutes",
 			"check 5: the alarm stays for a stop", "check 5: the alarm stays for a full disk",
