@@ -37,7 +37,7 @@ func TestTutorialPage(t *testing.T) {
 			if recovered != beforeDamage || !strings.Contains(recovered, "ARCHIVE") {
 				t.Errorf("messages before the damage:\n%safter the recovery:\n%s", beforeDamage, recovered)
 			}
-			runner.match("mqhk status", `^TARGET .*\nORDERS +ok .*\nPAYMENTS +ok .*\nQSG1 +ok .*\n\nno agent is running\n$`)
+			runner.match("mqhk status", `^TARGET .*\nORDERS +ok .*\nPAYMENTS +ok .*\nQSG1 +ok .*\n\nQSG1: the oldest structure backup .*\n\nno agent is running\n$`)
 			// A new observation of every target agrees with that status.
 			runner.run("mqhk plan --fail-on warning")
 

@@ -333,8 +333,11 @@ func (h *installedHost) refusePasswords() {
 	h.write("password/mqhk.txt", mqPassword+"\nDELETE QLOCAL(ORDERS.IN)\n")
 	h.run(4, `has 2 lines; keep only the value of mq_password`, "plan", "--target", "QM1")
 
-	site := h.read(h.dir + "/mqhk.d/QM1.hcl")
-	h.write("mqhk.d/QM1.hcl", regexp.MustCompile(`mq_(user|password) .*`).ReplaceAllString(site, ""))
+	files, err := fs.Glob(os.DirFS(h.dir), "mqhk.d/QM*.hcl")
+	h.check(err)
+	for _, name := range files {
+		h.write(name, regexp.MustCompile(`mq_(user|password) .*`).ReplaceAllString(h.read(h.dir+"/"+name), ""))
+	}
 	h.run(0, `CHCKLOCL is REQUIRED or REQDADM, set "mq_user" and "mq_password"`, "plan", "--target", "QM1", "--fail-on", "never")
 }
 

@@ -89,11 +89,11 @@ func testDisasterRecoverySecondary(t *testing.T, kind string) {
 	expect(0, `disaster\s+recovery`, "init --all --bin "+bin+" --data "+data)
 	if kind == "ssh" {
 		server := sshtest.Start(t, sshtest.Options{Path: bin})
-		must(os.WriteFile(dir+"/mqhk.d/site.hcl", nil, 0o600))
+		must(os.WriteFile(dir+"/mqhk.d/QM1.hcl", nil, 0o600))
 		expect(0, `disaster\s+recovery`, fmt.Sprintf("target discover ssh://%s@%s --key-file %s --known-hosts %s --data %s",
 			server.User, server.Addr(), server.KeyFile, server.KnownHosts, data))
 		site := "queue_manager \"QM1\" {\nplatform = \"multiplatforms\"\n" + sshtest.Block(server.Endpoint, fmt.Sprintf("data = %q", data)) + "}\n"
-		must(os.WriteFile(dir+"/mqhk.d/site.hcl", []byte(site), 0o600))
+		must(os.WriteFile(dir+"/mqhk.d/QM1.hcl", []byte(site), 0o600))
 	}
 	must(os.Mkdir(dir+"/vault", 0o700), os.WriteFile(dir+"/mqhk.d/policy.hcl", []byte(`
 policy "nightly" {

@@ -250,7 +250,7 @@ func TestHostilePluginChangesNothing(t *testing.T) {
 	}
 	for attack := range attacks {
 		var stdout, stderr bytes.Buffer
-		status := harness.Execute(append(globalFlags, "run", "--apply", "--policy", attack), &stdout, &stderr)
+		status := harness.Execute(append(globalFlags, "run", "--apply", "--policy", attack, "--verbose"), &stdout, &stderr)
 		// The finding codes for refused actions, refused queries and the deletion guard all
 		// end in "-refused".
 		refused := strings.Contains(stdout.String(), "-refused")
