@@ -26,6 +26,8 @@ type DataSetUse struct {
 	UsedPercent int64  `json:"used_percent"`
 	DSExpand    string `json:"dsexpand,omitempty"` // YES, NO or DEFAULT; empty if unknown
 	ExpandSt    string `json:"expandst,omitempty"` // NORMAL, FAILED or MAXIMUM; empty if unknown
+	// IsStillDue is set if the last two watches have both found it full enough for an expansion.
+	IsStillDue bool `json:"is_still_due,omitempty"`
 }
 
 // Equal reports whether s and other have the same content.

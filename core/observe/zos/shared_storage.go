@@ -78,12 +78,28 @@ func (w *storageWatch) updateDataSets() {
 		use := byKey[key]
 		use.Structure = key.structure
 		use.Owner = key.owner
+		use.IsStillDue = isDue(use.UsedPercent) && isDue(percent.Value)
+		if isDue(percent.Value) && !use.IsStillDue && obstacleIn(w.SharedStorage, use) == "" {
+			w.forgetAnswers(&use)
+		}
 		use.UsedPercent = percent.Value
 		byKey[key] = use
 	}
 	w.DataSets = slices.SortedFunc(maps.Values(byKey), func(a, b observe.DataSetUse) int {
 		return cmp.Or(cmp.Compare(a.Structure, b.Structure), cmp.Compare(a.Owner, b.Owner))
 	})
+}
+
+// isDue reports whether MQ expands a data set with this usage, if it can.
+func isDue(usedPercent int64) bool { return usedPercent >= sizing.ExpandPercent }
+
+// forgetAnswers drops the evidence that a data set may expand, which can be hours old.
+func (w *storageWatch) forgetAnswers(d *observe.DataSetUse) {
+	d.DSExpand = ""
+	d.ExpandSt = ""
+	if s := findStructure(w.Structures, d.Structure); s != nil && s.DSExpand == "YES" {
+		s.DSExpand = ""
+	}
 }
 
 // readUsage reads the usage into the reader. It returns the members that have listed all their open data sets.
@@ -178,7 +194,7 @@ func (w *storageWatch) questions() map[question]urgency {
 	responsive := w.responsiveMembers()
 	for _, d := range w.DataSets {
 		obstacle := obstacleIn(w.SharedStorage, d)
-		mustExpand := d.UsedPercent >= sizing.ExpandPercent
+		mustExpand := isDue(d.UsedPercent)
 		u := routine
 		switch {
 		case mustExpand && obstacle == "":
@@ -267,20 +283,31 @@ func (w *storageWatch) readDataSetSettings(structure string) {
 
 func (w *storageWatch) readStructureSettings() {
 	for _, o := range w.query(w.group.Name, queries.Structures) {
-		i := slices.IndexFunc(w.Structures, func(s observe.StructureUse) bool { return strings.EqualFold(s.Structure, attrText(o, "CFSTRUCT")) })
-		if expands := parseFlag(attrText(o, "DSEXPAND")); i >= 0 && expands != FlagUnknown {
-			w.Structures[i].DSExpand = expands.String()
+		s := findStructure(w.Structures, attrText(o, "CFSTRUCT"))
+		if expands := parseFlag(attrText(o, "DSEXPAND")); s != nil && expands != FlagUnknown {
+			s.DSExpand = expands.String()
 		}
 	}
 }
 
-func obstacleIn(storage observe.SharedStorage, d observe.DataSetUse) Obstacle {
-	setting := d.DSExpand
-	i := slices.IndexFunc(storage.Structures, func(s observe.StructureUse) bool { return s.Structure == d.Structure })
-	if setting == "DEFAULT" && i >= 0 {
-		setting = storage.Structures[i].DSExpand
+func findStructure(structures []observe.StructureUse, name string) *observe.StructureUse {
+	i := slices.IndexFunc(structures, func(s observe.StructureUse) bool { return strings.EqualFold(s.Structure, name) })
+	if i < 0 {
+		return nil
 	}
-	return ObstacleOf(d.ExpandSt, parseFlag(setting))
+	return &structures[i]
+}
+
+// expandsIn returns the DSEXPAND that applies to a data set.
+func expandsIn(storage observe.SharedStorage, d observe.DataSetUse) Flag {
+	if s := findStructure(storage.Structures, d.Structure); d.DSExpand == "DEFAULT" && s != nil {
+		return parseFlag(s.DSExpand)
+	}
+	return parseFlag(d.DSExpand)
+}
+
+func obstacleIn(storage observe.SharedStorage, d observe.DataSetUse) Obstacle {
+	return ObstacleOf(d.ExpandSt, expandsIn(storage, d))
 }
 
 // storageFindings reports the structures and data sets that lack room.
@@ -299,6 +326,7 @@ func storageFindings(group string, storage observe.SharedStorage) []finding.Find
 		space := DataSetSpace{
 			Group: group, Structure: d.Structure, Owner: d.Owner,
 			UsedPercent: d.UsedPercent, Obstacle: obstacle, Remedy: obstacle.Remedy(d.Structure, d.Owner),
+			IsOverdue: d.IsStillDue && (d.ExpandSt != "NORMAL" || expandsIn(storage, d) != Yes),
 		}
 		add(space.UsageFinding())
 		add(space.ExpansionFinding())

@@ -4,6 +4,9 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
 	"strings"
 	"testing"
 
@@ -11,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/zos"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/core/sim/zossim/zostest"
 	"github.com/mqhk/mqhk/core/transcript"
 )
@@ -32,6 +36,13 @@ func (g *watchedGroup) Query(ctx context.Context, q mq.Query) (mq.Response, erro
 	}
 	if g.refused != "" && strings.Contains(q.Text, g.refused) {
 		return mq.Response{}, errors.New("timeout")
+	}
+	for _, d := range g.DataSets { // the transcript has this reply only for all members together
+		if q.QueueManager == d.Owner && q.Text == queries.DataSetConnections.For(d.Structure).Text {
+			const reply = "CSQM201I +%s CSQMDRTC  DISPLAY SMDSCONN DETAILS\nSMDSCONN(%[1]s)\nCFSTRUCT(%s)\nEXPANDST(%s)\nEND SMDSCONN DETAILS\n" +
+				"CSQ9022I +%[1]s CSQMDRTC ' DISPLAY SMDSCONN' NORMAL COMPLETION\n"
+			return mq.Response{Body: fmt.Appendf(nil, reply, d.Owner, d.Structure, d.Connections[0].Expansion)}, nil
+		}
 	}
 	return g.player.Query(ctx, q)
 }
@@ -82,4 +93,53 @@ func TestWatchOfManyStructures(t *testing.T) {
 	expect("without a reply", true)
 	g.refused = ""
 	expect("after it has drained", false)
+}
+
+// However many data sets get stuck at once, each is critical in the second watch, within the limit on commands.
+func TestDataSetsThatCannotExpand(t *testing.T) {
+	for seed := range uint64(8) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		g := &watchedGroup{t: t, Group: zostest.Group(zostest.Size{Members: 2 + random.IntN(3), Structures: 1 + random.IntN(8), Days: 1})}
+		_, basic := g.watch(observe.SkipStorage)
+		for i := range g.DataSets {
+			g.DataSets[i].Usage.UsedPercent = zos.KnownNumber(85)
+		}
+		g.watch(observe.AskAboutSuspects) // these answers will be out of date
+
+		var stuck []string
+		for _, i := range random.Perm(len(g.DataSets))[:1+random.IntN(len(g.DataSets))] {
+			d := &g.DataSets[i]
+			d.Usage.UsedPercent = zos.KnownNumber(90 + random.Int64N(9))
+			d.DSExpand = zos.No
+			d.Connections[0].Expansion = []string{"NORMAL", "FAILED", "MAXIMUM"}[random.IntN(3)]
+			stuck = append(stuck, d.Structure+"/"+d.Owner)
+		}
+		g.watch(observe.AskInTurns)
+		findings, commands := g.watch(observe.AskInTurns)
+		if added := commands - basic; added > 2*len(g.Members) {
+			t.Errorf("seed %d: %d more commands for %d members", seed, added, len(g.Members))
+		}
+		var full []string
+		for _, f := range findings {
+			if f.Code == finding.DataSetFull {
+				full = append(full, f.Object)
+			}
+		}
+		if slices.Sort(stuck); !slices.Equal(full, stuck) {
+			t.Errorf("seed %d: full are %v, want %v", seed, full, stuck)
+		}
+	}
+}
+
+func TestSlowExpansionIsNoAlarm(t *testing.T) {
+	g := &watchedGroup{t: t, Group: zostest.Group(zostest.Size{Members: 2, Structures: 8, Days: 1})}
+	for i := range g.DataSets {
+		g.DataSets[i].Usage.UsedPercent = zos.KnownNumber(85)
+	}
+	g.DataSets[5].Usage.UsedPercent = zos.KnownNumber(93)
+	for i := range 4 {
+		if findings, _ := g.watch(observe.AskInTurns); len(findings) > 0 {
+			t.Errorf("watch %d: %v", i, findings)
+		}
+	}
 }

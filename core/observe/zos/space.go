@@ -91,6 +91,8 @@ type DataSetSpace struct {
 	UsedPercent             int64
 	Obstacle                Obstacle
 	Remedy                  string // for the obstacle
+	// IsOverdue is set if it has needed an expansion in two watches, and is not known to be able to expand.
+	IsOverdue bool
 }
 
 // UsageFinding reports a data set that is full, or that is nearly full and cannot expand.
@@ -104,6 +106,9 @@ func (s DataSetSpace) UsageFinding() (finding.Finding, bool) {
 		f = s.newFinding(finding.DataSetCapacityLow, cannotExpand, s.UsedPercent, s.Obstacle).WithRemedy("%s", s.Remedy)
 	case s.UsedPercent >= fullPercent:
 		f = s.newFinding(finding.DataSetFull, "%d%% is in use", s.UsedPercent)
+	case s.IsOverdue:
+		f = s.newFinding(finding.DataSetFull, "%d%% is in use, and it has needed an expansion since the previous watch", s.UsedPercent).
+			WithRemedy("Drain its queues. On %s, `DISPLAY SMDSCONN(%[1]s) CFSTRUCT(%s)` and `DISPLAY SMDS(%[1]s) CFSTRUCT(%[2]s)` show whether it can expand.", s.Owner, s.Structure)
 	default:
 		return f, false
 	}
