@@ -141,9 +141,9 @@ type Host struct {
 	Clock    Clock // nil unless the host is simulated
 	Close    func() error
 	// ReadAhead is nil unless each call of Files is slow. It joins the calls that its argument makes,
-	// which must only read, into one. They return errors there. The same calls on Files then
-	// get their results, if they follow at once.
-	ReadAhead func(ctx context.Context, calls func(FileSystem))
+	// which must only read, into one. They return errors there. The same calls on Files and Exec
+	// then get their results, if they follow at once.
+	ReadAhead func(ctx context.Context, calls func(FileSystem, Executor))
 }
 
 // DefaultTimeout limits a query on a [Host] that sets no timeout.

@@ -5,6 +5,6 @@ type Neighbor struct {
 	Name string `json:"name"`
 	// LogGrows is set if MQ is known never to remove the log by itself.
 	LogGrows bool `json:"log_grows,omitempty"`
-	// HasDataPath is set if its data is outside MQ's data directory, so that other hosts may share it.
-	HasDataPath bool `json:"has_data_path,omitempty"`
+	// RunsElsewhere is set if MQ says that another host has the active instance, with the same log.
+	RunsElsewhere bool `json:"runs_elsewhere,omitempty"`
 }

@@ -1,8 +1,10 @@
 package connections
 
 import (
+	"errors"
 	"fmt"
 	"os"
+	"os/exec"
 	"strings"
 	"testing"
 
@@ -39,6 +41,39 @@ func TestNeighborWithTheNameOfATarget(t *testing.T) {
 	s.match(status, `(?m)^QM1 +ok`, `(?m)^QM2 +ok`, `not-configured QM3: .*QM2`, `Add a block for it, like that of QM3`, `needs a label`)
 }
 
+// addSharedManager creates a queue manager whose data is outside MQ's directory, as that of a multi-instance one is.
+func (s remoteSite) addSharedManager(estate, name string) {
+	data := s.path(estate + "/systems/HOST/var/mqm/shared")
+	if out, err := exec.CommandContext(s.t.Context(), s.path(estate+"-bin/crtmqm"), "-ll", "-lf", "64", "-md", data, name).CombinedOutput(); err != nil {
+		s.t.Fatalf("%v: %s", err, out)
+	}
+}
+
+// Only MQ's word makes a neighbor another instance of a target.
+func TestNeighborWithADataPath(t *testing.T) {
+	s := newRemoteSite(t)
+	s.addManagers("a", "QM2")
+	s.addManagers("b", "QM3")
+	s.addSharedManager("b", "QM2")
+	s.configure(onlyTheLog + s.prefixTarget("a", "QM2", "a") + s.prefixTarget("b", "QM3", "b"))
+	s.run(0, "run")
+	s.match(s.run(3, "status"), `not-configured QM3: .*QM2`)
+
+	dspmq := s.path("b-bin/dspmq")
+	original := s.path("real/dspmq")
+	if err := errors.Join(os.Mkdir(s.path("real"), 0o700), os.Rename(dspmq, original)); err != nil {
+		t.Fatal(err)
+	}
+	for state, status := range map[string]int{"Running as standby": 0, "Running": 3} {
+		script := fmt.Sprintf("#!/bin/sh\n'%s' \"$@\" | sed '/QMNAME(QM2)/s/STATUS([^)]*)/STATUS(%s)/'\n", original, state)
+		if err := os.WriteFile(dspmq, []byte(script), 0o700); err != nil {
+			t.Fatal(err)
+		}
+		s.run(0, "run")
+		s.run(status, "status")
+	}
+}
+
 // TestRequestsThroughPrefix counts the one command that lists the queue managers of a host.
 func TestNeighborsNeedNoCommandsOfTheirOwn(t *testing.T) {
 	s := newRemoteSite(t)
@@ -55,7 +90,8 @@ func TestNeighborsNeedNoCommandsOfTheirOwn(t *testing.T) {
 	}
 	countCalls() // the first run has more to find out
 	before := countCalls()
-	s.addManagers("a", "NEW1", "NEW2", "NEW3")
+	s.addManagers("a", "NEW1", "NEW2")
+	s.addSharedManager("a", "NEW3")
 	if after := countCalls(); after != before {
 		t.Errorf("a run sent %d commands, and %d before the host had other queue managers", after, before)
 	}

@@ -63,7 +63,7 @@ func (t *Transport) OpenHost(_ context.Context, mode connect.Mode) (connect.Host
 		shell.startDelay = startDelay
 	}
 	joining := &shellfs.JoiningShell{Shell: shell}
-	host.Exec = shell
+	host.Exec = joining
 	host.Files = shellfs.New(joining)
 	host.ReadAhead = joining.ReadAhead
 	return host, nil

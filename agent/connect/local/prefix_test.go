@@ -166,7 +166,7 @@ func TestReadAhead(t *testing.T) {
 	must(t, os.WriteFile(c, []byte("old c\n"), 0o600))
 	host, err := New(Settings{Prefix: []string{"env"}}).OpenHost(t.Context(), connect.Plan)
 	must(t, err)
-	host.ReadAhead(t.Context(), func(files connect.FileSystem) {
+	host.ReadAhead(t.Context(), func(files connect.FileSystem, _ connect.Executor) {
 		for _, path := range []string{a, b, c} {
 			_, _ = files.ReadFile(t.Context(), path)
 		}

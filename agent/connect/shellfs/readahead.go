@@ -33,9 +33,9 @@ type JoiningShell struct {
 
 // ReadAhead implements [connect.Host.ReadAhead]. It keeps only the outputs of commands that succeed.
 // Any other command runs again when it is called, so each error belongs to its own call.
-func (s *JoiningShell) ReadAhead(ctx context.Context, calls func(connect.FileSystem)) {
+func (s *JoiningShell) ReadAhead(ctx context.Context, calls func(connect.FileSystem, connect.Executor)) {
 	var planned commandList
-	calls(New(&planned))
+	calls(New(&planned), &planned)
 	s.mu.Lock()
 	hasFailed := s.hasFailed
 	s.mu.Unlock()

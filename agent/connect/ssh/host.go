@@ -77,7 +77,7 @@ func (h host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, er
 	}
 	joining := &shellfs.JoiningShell{Shell: h}
 	return connect.Host{
-		Exec: h, Files: shellfs.New(joining), ReadAhead: joining.ReadAhead,
+		Exec: joining, Files: shellfs.New(joining), ReadAhead: joining.ReadAhead,
 		Bin: h.mq.Bin, DataRoot: h.mq.DataRoot, MQSIni: h.mq.MQSIni, Login: h.mq.Login, Timeout: h.settings.Timeout,
 		Now: clock.now, Close: func() error { release(); return nil },
 	}, nil

@@ -12,7 +12,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// neighborReport finds the queue managers that nobody has configured, for one evaluation.
+// A neighborReport turns the surveys of hosts into warnings about unconfigured queue managers.
 type neighborReport struct {
 	*Fleet
 	surveys    map[string]*record.HostSurvey // the newest of each target's host, by target
@@ -73,7 +73,7 @@ func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, b
 		return false
 	}
 	theirs := r.surveys[namesake.Name]
-	if n.HasDataPath || theirs == nil || namesake.Connection.Address() == beside.Connection.Address() {
+	if n.RunsElsewhere || theirs == nil || namesake.Connection.Address() == beside.Connection.Address() {
 		return true
 	}
 	// On the same host, the survey through the other address has found our target as a neighbor.
@@ -101,9 +101,9 @@ func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (fin
 	return f.About(n.Name).WithRemedy("%s\n%s", add, leave), true
 }
 
-// isLeftAlone reports whether the status omits a target that no task matches. An exclusion speaks only
-// for its own policy. It must not hide that another policy has lost the target or still changes it,
-// nor hide a log that another target shares.
+// isLeftAlone reports whether the status omits a target that no task matches. An exclusion applies
+// only to its own policy, so a target stays in the status if another policy was the last to clean it,
+// or if it shares its log with another target.
 func (f *Fleet) isLeftAlone(target mq.Target, now time.Time) bool {
 	if !policies.LeavesAlone(f.config.Policies, target) || f.mayShareLog(target.Name) {
 		return false

@@ -37,7 +37,8 @@ func Discover(ctx context.Context, t connect.CLTransport) (found []platform.Queu
 	return found, nil
 }
 
-// Neighbors implements [platform.NeighborReader]. On IBM i, MQ never deletes a receiver.
+// Neighbors implements [platform.NeighborReader]. On IBM i, MQ never deletes a receiver, and each
+// instance has its own.
 func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) ([]observe.Neighbor, error) {
 	response, err := querier.Query(ctx, mq.Query{Language: mq.File, QueueManager: target.ManagerName(), Text: mqsIni})
 	if err != nil {
@@ -46,7 +47,7 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 	var neighbors []observe.Neighbor
 	for _, manager := range mqini.Managers(mqini.Parse(response.Body)) {
 		if !except[manager.Name] {
-			neighbors = append(neighbors, observe.Neighbor{Name: manager.Name, LogGrows: true, HasDataPath: manager.DataPath != ""})
+			neighbors = append(neighbors, observe.Neighbor{Name: manager.Name, LogGrows: true})
 		}
 	}
 	return neighbors, nil

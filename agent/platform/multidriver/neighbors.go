@@ -3,17 +3,19 @@ package multidriver
 import (
 	"context"
 	"errors"
+	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
+	"github.com/mqhk/mqhk/core/observe/multi"
 )
 
-// Neighbors implements [platform.NeighborReader]. It reads only mqs.ini and qm.ini, so it also
+// Neighbors implements [platform.NeighborReader]. It takes the list from mqs.ini, so it also
 // finds the queue managers that are stopped.
 func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) ([]observe.Neighbor, error) {
-	ctx = context.WithValue(ctx, surveyKey{}, except)
+	ctx = context.WithValue(ctx, surveyKey{}, survey{target.ManagerName(), except})
 	read := func(path string) (mqini.File, error) {
 		response, err := querier.Query(ctx, mq.Query{Language: mq.File, QueueManager: target.ManagerName(), Text: path})
 		return mqini.Parse(response.Body), err
@@ -22,7 +24,7 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 	if err != nil {
 		return nil, err
 	}
-	neighbors, qmInis := listNeighbors(list, except)
+	neighbors, qmInis, mayBeShared := listNeighbors(list, except)
 	for i, path := range qmInis {
 		file, err := read(path)
 		if ctx.Err() != nil || errors.Is(err, connect.ErrUnreachable) || errors.As(err, new(*mq.TimeoutError)) {
@@ -32,26 +34,43 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 		log := mqini.Log(file)
 		neighbors[i].LogGrows = log.Type.Value == mqini.Linear && log.Management.Value != mqini.Automatic
 	}
+	if mayBeShared {
+		// Without an answer, the neighbor counts as a queue manager of its own.
+		response, _ := querier.Query(ctx, mq.Query{Language: mq.CTL, QueueManager: target.ManagerName(), Text: strings.Join(listStates, " ")})
+		runsElsewhere := multi.RunningElsewhere(response.Body)
+		for i := range neighbors {
+			neighbors[i].RunsElsewhere = runsElsewhere[neighbors[i].Name]
+		}
+	}
 	return neighbors, nil
 }
 
+// listStates is the command that shows the untranslated states of all queue managers.
+var listStates = []string{"dspmq", "-o", "status", "-n"}
+
 // listNeighbors returns the queue managers in mqs.ini other than the named ones, and the qm.ini of each.
-func listNeighbors(mqsIni mqini.File, except map[string]bool) (neighbors []observe.Neighbor, qmInis []string) {
+// mayBeShared reports whether any has a DataPath, which a multi-instance queue manager needs.
+func listNeighbors(mqsIni mqini.File, except map[string]bool) (neighbors []observe.Neighbor, qmInis []string, mayBeShared bool) {
 	for _, manager := range mqini.Managers(mqsIni) {
 		dir, hasDir := manager.DataDir()
 		if hasDir && !except[manager.Name] && validQueueManagerName.MatchString(manager.Name) {
-			neighbors = append(neighbors, observe.Neighbor{Name: manager.Name, HasDataPath: manager.DataPath != ""})
+			neighbors = append(neighbors, observe.Neighbor{Name: manager.Name})
+			mayBeShared = mayBeShared || manager.DataPath != ""
 			qmInis = append(qmInis, mq.JoinPath(dir, qmIniName))
 		}
 	}
-	return neighbors, qmInis
+	return neighbors, qmInis, mayBeShared
 }
 
-// surveyKey marks the queries of [Driver.Neighbors], so that a session can read their files with one
-// command. Its value has the names that are left out.
+// A survey marks the queries of [Driver.Neighbors], so that a session can answer them with one command.
+type survey struct {
+	target string          // the queue manager whose installation runs the commands
+	except map[string]bool // the names that are left out
+}
+
 type surveyKey struct{}
 
-func surveyOf(ctx context.Context) (except map[string]bool, isSurvey bool) {
-	except, isSurvey = ctx.Value(surveyKey{}).(map[string]bool)
-	return except, isSurvey
+func surveyOf(ctx context.Context) (survey, bool) {
+	s, ok := ctx.Value(surveyKey{}).(survey)
+	return s, ok
 }

@@ -14,7 +14,7 @@ import (
 // before a status, because observers compare the statuses around a listing. If an observer
 // changes its order, that only costs calls.
 func (s *session) readAheadOf(ctx context.Context, q mq.Query) {
-	s.readAhead(connect.ExpectResponse(ctx, q), func(files connect.FileSystem) {
+	s.readAhead(connect.ExpectResponse(ctx, q), func(files connect.FileSystem, _ connect.Executor) {
 		dirs := files.Directories()
 		relocated := s.cache.relocation.Load()
 		switch {
@@ -36,10 +36,13 @@ func (s *session) readAheadOf(ctx context.Context, q mq.Query) {
 
 // readWithQMIni reads mqs.ini, and with it the files to which it will probably lead.
 func (s *session) readWithQMIni(ctx context.Context, mqsIni string) ([]byte, error) {
-	if qmInis := s.expectedQMInis(ctx); len(qmInis) > 0 {
-		s.readAhead(ctx, func(files connect.FileSystem) {
+	if qmInis, needsStates := s.expectedQMInis(ctx); len(qmInis) > 0 {
+		s.readAhead(ctx, func(files connect.FileSystem, exec connect.Executor) {
 			for _, path := range append([]string{mqsIni}, qmInis...) {
 				_, _ = files.ReadFile(ctx, path)
+			}
+			if survey, _ := surveyOf(ctx); needsStates {
+				_, _ = runFrom(ctx, connect.Host{Exec: exec}, s.bin(survey.target), listStates, nil)
 			}
 		})
 	}
@@ -54,16 +57,17 @@ func (s *session) readWithQMIni(ctx context.Context, mqsIni string) ([]byte, err
 const maxJoinedFiles = 50
 
 // expectedQMInis returns the target's qm.ini or, in a survey, those of its neighbors, as far as they are known.
-func (s *session) expectedQMInis(ctx context.Context) []string {
-	except, isSurvey := surveyOf(ctx)
+// needsStates reports whether the survey will also run listStates.
+func (s *session) expectedQMInis(ctx context.Context) (paths []string, needsStates bool) {
+	survey, isSurvey := surveyOf(ctx)
 	if content := s.cache.mqsIni.Load(); isSurvey && content != nil {
-		_, qmInis := listNeighbors(mqini.Parse(*content), except)
-		return qmInis[:min(len(qmInis), maxJoinedFiles)]
+		_, qmInis, mayBeShared := listNeighbors(mqini.Parse(*content), survey.except)
+		return qmInis[:min(len(qmInis), maxJoinedFiles)], mayBeShared
 	}
 	if own := s.cache.qmIni.Load(); !isSurvey && own != nil {
-		return []string{*own}
+		return []string{*own}, false
 	}
-	return nil
+	return nil, false
 }
 
 // readFile reads a file, and remembers where the target's qm.ini is.
@@ -75,7 +79,7 @@ func (s *session) readFile(ctx context.Context, path string) ([]byte, error) {
 	return s.host.Files.ReadFile(ctx, path)
 }
 
-func (s *session) readAhead(ctx context.Context, calls func(connect.FileSystem)) {
+func (s *session) readAhead(ctx context.Context, calls func(connect.FileSystem, connect.Executor)) {
 	if s.host.ReadAhead == nil {
 		return
 	}

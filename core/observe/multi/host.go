@@ -41,6 +41,17 @@ var (
 // group for high availability. Only dspmq tells them from a replica: runmqsc says AMQ8478 on both.
 var sharedLogPrefixes = []string{"running elsewhere", "running as standby"}
 
+// RunningElsewhere returns the queue managers whose log, according to the output of dspmq, is in use by
+// an instance on another host.
+func RunningElsewhere(dspmq []byte) map[string]bool {
+	response, _ := mqsc.ParseResponse(dspmq) // output that cannot be read names none
+	names := map[string]bool{}
+	for _, o := range response.Objects {
+		names[observe.Attribute(o, "QMNAME")] = hasAnyPrefix(observe.Attribute(o, "STATUS"), sharedLogPrefixes)
+	}
+	return names
+}
+
 // notRunningPrefixes are the lower-case prefixes of the dspmq states of a queue manager
 // that is not running on this host. A state in another language matches none of them, so
 // a failure to match does not prove that the queue manager is running.
