@@ -2,19 +2,23 @@ package fleet
 
 import (
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/monitor"
+	"github.com/mqhk/mqhk/core/finding"
 )
 
 // Restore says which recovery needs log that is only in a store.
 type Restore struct {
-	For      monitor.RestoreFor `json:"for"`
-	Observed time.Time          `json:"observed"` // by a run; a later restore or checkpoint shows at the next run
+	For monitor.RestoreFor `json:"for"`
+	// BeforeRestart is set if the next start of the queue manager needs that restore, or may need it.
+	BeforeRestart bool      `json:"before_restart"`
+	Observed      time.Time `json:"observed"` // by a run; a later restore or checkpoint shows at the next run
 }
 
 // neededRestore returns what the newest run of any task has seen, or nil if no recovery needs a store.
-func (f *Fleet) neededRestore(t *Target) *Restore {
+func (f *Fleet) neededRestore(t *Target, manager string) *Restore {
 	if t.Recoverability == monitor.NotAssessed || t.Recoverability == monitor.NotRecoverable {
 		return nil
 	}
@@ -29,14 +33,25 @@ func (f *Fleet) neededRestore(t *Target) *Restore {
 	if newest.restoreFor == "" {
 		return nil
 	}
-	return &Restore{For: newest.restoreFor, Observed: newest.evidenceAt}
+	isRecreatedAtStart := func(f Finding) bool {
+		return f.Code == finding.ObjectDamaged && (f.Object == manager || f.Object == objectCatalog)
+	}
+	if slices.ContainsFunc(t.Findings, isRecreatedAtStart) {
+		return &Restore{For: monitor.RestoreForMedia, BeforeRestart: true, Observed: newest.evidenceAt}
+	}
+	return &Restore{For: newest.restoreFor, BeforeRestart: newest.restoreFor == monitor.RestoreForRestart, Observed: newest.evidenceAt}
 }
+
+// objectCatalog is the object that lists all others.
+const objectCatalog = "QMQMOBJCAT"
 
 // RestoreSummary says in a few words which recovery needs a restore. It is empty if there is nothing to explain.
 func (t *Target) RestoreSummary() string {
 	switch {
 	case t.Restore != nil && t.Restore.For == monitor.RestoreForRestart:
 		return "a restart would fail without a restore"
+	case t.Restore != nil && t.Restore.BeforeRestart:
+		return "a restart must re-create a damaged object, and can fail without a restore"
 	case t.Restore != nil:
 		return "only a damaged object needs a restore"
 	case t.Recoverability == monitor.RecoverableAfterRestore: // the answer of a dry run

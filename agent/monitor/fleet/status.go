@@ -301,7 +301,7 @@ func (f *Fleet) evaluateTarget(target mq.Target, tasks []expectedTask, aboutHost
 		t.Findings = append(t.Findings, Finding{Target: t.Name, Finding: late})
 	}
 	t.assess(target, evidence)
-	t.Restore = f.neededRestore(t)
+	t.Restore = f.neededRestore(t, target.ManagerName())
 	t.LastBackup = evidence.LastBackup()
 	t.Window = evidence.PresentWindow(f.storeFailures(t, tasks))
 	if target.Group {

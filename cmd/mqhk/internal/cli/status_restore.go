@@ -3,7 +3,6 @@ package cli
 import (
 	"fmt"
 
-	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -20,7 +19,7 @@ func writeRestores(out *cliutil.Text, targets []*fleet.Target, verbose bool) {
 			continue
 		}
 		hasLines = true
-		wouldRestart := first.Restore == nil || first.Restore.For != monitor.RestoreForRestart
+		wouldRestart := first.Restore == nil || !first.Restore.BeforeRestart
 		if len(similar) > maxLines && wouldRestart && !verbose {
 			out.Wrapped(continuation, fmt.Sprintf("%d targets: %s; --verbose lists them", len(similar), first.RestoreSummary()))
 			continue
