@@ -10,7 +10,7 @@ import (
 	"github.com/mqhk/mqhk/policies"
 )
 
-// ListedTarget is what the configuration says about a target.
+// A ListedTarget describes one target, as "mqhk target list" shows it.
 type ListedTarget struct {
 	Name         string      `json:"name"`
 	QueueManager string      `json:"queue_manager,omitempty"` // if Name is a label
