@@ -91,7 +91,7 @@ type SpaceReader interface {
 // NeighborReader is implemented by a driver whose platform lists the queue managers of a host in a file.
 type NeighborReader interface {
 	// Neighbors returns the queue managers of the target's host, other than the named ones.
-	Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) ([]observe.Neighbor, error)
+	Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) (observe.Neighborhood, error)
 }
 
 // Snapshot is the agent's own observation of a target's log, against which the deletion

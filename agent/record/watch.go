@@ -96,9 +96,9 @@ type Watch struct {
 
 // HostSurvey lists the queue managers of a host. The newest survey that has a target is the one that counts.
 type HostSurvey struct {
-	At        time.Time          `json:"at"` // by the clock of the run's host, even for a simulated target
-	Targets   []string           `json:"targets"`
-	Neighbors []observe.Neighbor `json:"neighbors,omitempty"`
+	At      time.Time `json:"at"` // by the clock of the run's host, even for a simulated target
+	Targets []string  `json:"targets"`
+	observe.Neighborhood
 }
 
 // PastCheck says when a watch last checked a subject that later ones could not.

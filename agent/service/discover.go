@@ -107,7 +107,7 @@ func (s *Session) howToAdd(beside policies.Target) string {
 	words, hasCommand := s.initCommand(beside)
 	line, isPrintable := shell.Line(words...)
 	if !hasCommand || !isPrintable {
-		return fmt.Sprintf("Add a block for it, like that of %s at %s.", beside.Name, beside.At)
+		return ""
 	}
 	where := ""
 	if s.isOnOtherHost(beside.Name) {

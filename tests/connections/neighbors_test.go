@@ -41,6 +41,21 @@ func TestNeighborWithTheNameOfATarget(t *testing.T) {
 	s.match(status, `(?m)^QM1 +ok`, `(?m)^QM2 +ok`, `not-configured QM3: .*QM2`, `Add a block for it, like that of QM3`, `needs a label`)
 }
 
+// Names alone do not make two hosts one, and an exclusion is about one target.
+func TestHostsWithEachOthersNames(t *testing.T) {
+	s := newRemoteSite(t)
+	s.addManagers("a", "QM1", "QM2")
+	s.addManagers("b", "QM2", "QM1")
+	targets := s.prefixTarget("a", "QM1", "a") + s.prefixTarget("b", "QM2", "b")
+	s.configure(strings.Replace(onlyTheLog, "{\n", "{\nexclude = [\"QM1\"]\n", 1) + targets)
+	s.run(0, "run")
+	s.match(s.run(3, "status"), `not-configured QM2: .*QM1`)
+
+	s.configure(onlyTheLog + targets)
+	s.run(0, "run")
+	s.match(s.run(3, "status"), `not-configured QM1: .*QM2`, `not-configured QM2: .*QM1`)
+}
+
 // addSharedManager creates a queue manager whose data is outside MQ's directory, as that of a multi-instance one is.
 func (s remoteSite) addSharedManager(estate, name string) {
 	data := s.path(estate + "/systems/HOST/var/mqm/shared")

@@ -52,7 +52,8 @@ type Config struct {
 
 	// Configured has all targets of a valid configuration, selected or not. If it is set, so is HowToAdd.
 	Configured []policies.Target
-	// HowToAdd returns the remedy that says how to add the other queue managers of a target's host.
+	// HowToAdd returns the remedy with the command that adds the other queue managers of a target's host,
+	// or "" if there is no such command.
 	HowToAdd func(policies.Target) string
 
 	// The functions may be nil.

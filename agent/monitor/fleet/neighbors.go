@@ -1,6 +1,8 @@
 package fleet
 
 import (
+	"cmp"
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -72,19 +74,24 @@ func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, b
 	if namesake.Platform != beside.Platform {
 		return false
 	}
-	theirs := r.surveys[namesake.Name]
-	if n.RunsElsewhere || theirs == nil || namesake.Connection.Address() == beside.Connection.Address() {
+	if n.RunsElsewhere || namesake.Connection.Address() == beside.Connection.Address() {
 		return true
 	}
-	// On the same host, the survey through the other address has found our target as a neighbor.
-	return slices.ContainsFunc(theirs.Neighbors, func(other observe.Neighbor) bool { return other.Name == beside.ManagerName() })
+	theirs := r.surveys[namesake.Name]
+	if theirs == nil { // the next run will tell, if there is one
+		return !policies.LeavesAlone(r.config.Policies, namesake.Target)
+	}
+	// Hosts that were set up alike have the same file too, so the other survey must also have found our target.
+	return theirs.Digest == r.surveys[beside.Name].Digest &&
+		slices.ContainsFunc(theirs.Neighbors, func(other observe.Neighbor) bool { return other.Name == beside.ManagerName() })
 }
 
 // warning returns false for a former target of the same host that the status still lists itself, or that
 // an operator has retired as one that lives on.
 func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (finding.Finding, bool) {
 	label := policies.LabelFor(n.Name)
-	add := r.config.HowToAdd(beside)
+	byHand := fmt.Sprintf(`Add a block for it, like that of %s at %s. If a policy in mode apply covers it, first give it a target block with mode = "plan".`, beside.Name, beside.At)
+	add := cmp.Or(r.config.HowToAdd(beside), byHand)
 	leave := `To leave it alone, add it, and put its name in "exclude" in the policy.`
 	_, isInUse := r.byLabel[label]
 	former := r.watches[label]
@@ -94,8 +101,8 @@ func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (fin
 		leave = `Another target has this name, so this one needs a label. To leave it alone, add it, and put that label in "exclude" in the policy.`
 	case wasHere && (former.Retired == nil && former.Managed || former.Retired != nil && former.Retired.KeepsCopies):
 		return finding.Finding{}, false
-	case former.Retired != nil:
-		add = "A retired target has this name, so first run `mqhk target retire " + label + " --undo`. " + add
+	case former.Retired != nil: // to undo the retirement would keep the copies of the deleted one for ever
+		add = "A retired target has this name, so init skips it. " + byHand
 	}
 	f := finding.New(finding.NotConfigured, "the queue manager %s on the same host is not configured, and MQ never removes its log", n.Name)
 	return f.About(n.Name).WithRemedy("%s\n%s", add, leave), true

@@ -39,10 +39,10 @@ func Discover(ctx context.Context, t connect.CLTransport) (found []platform.Queu
 
 // Neighbors implements [platform.NeighborReader]. On IBM i, MQ never deletes a receiver, and each
 // instance has its own.
-func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) ([]observe.Neighbor, error) {
+func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) (observe.Neighborhood, error) {
 	response, err := querier.Query(ctx, mq.Query{Language: mq.File, QueueManager: target.ManagerName(), Text: mqsIni})
 	if err != nil {
-		return nil, err
+		return observe.Neighborhood{}, err
 	}
 	var neighbors []observe.Neighbor
 	for _, manager := range mqini.Managers(mqini.Parse(response.Body)) {
@@ -50,5 +50,5 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 			neighbors = append(neighbors, observe.Neighbor{Name: manager.Name, LogGrows: true})
 		}
 	}
-	return neighbors, nil
+	return observe.NewNeighborhood(response.Body, neighbors), nil
 }

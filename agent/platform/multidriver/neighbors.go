@@ -14,24 +14,24 @@ import (
 
 // Neighbors implements [platform.NeighborReader]. It takes the list from mqs.ini, so it also
 // finds the queue managers that are stopped.
-func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) ([]observe.Neighbor, error) {
+func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Target, except map[string]bool) (observe.Neighborhood, error) {
 	ctx = context.WithValue(ctx, surveyKey{}, survey{target.ManagerName(), except})
-	read := func(path string) (mqini.File, error) {
+	read := func(path string) ([]byte, error) {
 		response, err := querier.Query(ctx, mq.Query{Language: mq.File, QueueManager: target.ManagerName(), Text: path})
-		return mqini.Parse(response.Body), err
+		return response.Body, err
 	}
 	list, err := read(mq.JoinPath(connect.DefaultDataRoot, mqsIniName))
 	if err != nil {
-		return nil, err
+		return observe.Neighborhood{}, err
 	}
-	neighbors, qmInis, mayBeShared := listNeighbors(list, except)
+	neighbors, qmInis, mayBeShared := listNeighbors(mqini.Parse(list), except)
 	for i, path := range qmInis {
 		file, err := read(path)
 		if ctx.Err() != nil || errors.Is(err, connect.ErrUnreachable) || errors.As(err, new(*mq.TimeoutError)) {
-			return nil, errors.Join(err, ctx.Err())
+			return observe.Neighborhood{}, errors.Join(err, ctx.Err())
 		}
 		// On the passive node of an HA cluster, the file is missing, and so is the log.
-		log := mqini.Log(file)
+		log := mqini.Log(mqini.Parse(file))
 		neighbors[i].LogGrows = log.Type.Value == mqini.Linear && log.Management.Value != mqini.Automatic
 	}
 	if mayBeShared {
@@ -42,7 +42,7 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 			neighbors[i].RunsElsewhere = runsElsewhere[neighbors[i].Name]
 		}
 	}
-	return neighbors, nil
+	return observe.NewNeighborhood(list, neighbors), nil
 }
 
 // listStates is the command that shows the untranslated states of all queue managers.

@@ -2,6 +2,7 @@ package operation
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
@@ -9,6 +10,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 )
 
 // surveyHost lists the queue managers of the target's host. It returns nil if that is not this
@@ -28,15 +30,12 @@ func (e Env) surveyHost(ctx context.Context, request WatchRequest, cache *queryc
 		survey.Targets = append(survey.Targets, t.Name)
 		isTarget[t.ManagerName()] = true
 	}
-	neighbors, err := reader.Neighbors(ctx, cache.Latest(), request.Target, isTarget)
+	found, err := reader.Neighbors(ctx, cache.Latest(), request.Target, isTarget)
 	if err != nil {
 		e.Log.Info("cannot look for queue managers that are not configured", "target", request.Target.Name, "err", err)
 		return nil
 	}
-	for _, neighbor := range neighbors {
-		if !mq.IsOfSelfTest(neighbor.Name) {
-			survey.Neighbors = append(survey.Neighbors, neighbor)
-		}
-	}
+	found.Neighbors = slices.DeleteFunc(found.Neighbors, func(n observe.Neighbor) bool { return mq.IsOfSelfTest(n.Name) })
+	survey.Neighborhood = found
 	return survey
 }

@@ -58,7 +58,7 @@ func (a *app) configureHosts(ctx context.Context, r *result, created *createdPat
 				known.renameNamesake(&t, "that is commented out in "+path, found.host)
 			}
 			if t.isWanted && slices.Contains(retired, t.label()) {
-				t.skip("retired; to add it again, first run: mqhk target retire " + t.label() + " --undo")
+				t.skip("retired; if this is a new queue manager, write its block by hand; if it is the same one, first run: mqhk target retire " + t.label() + " --undo")
 				t.isWanted = false
 			}
 			if err := t.keepInModePlan(config); err != nil {
