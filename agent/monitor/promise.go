@@ -372,6 +372,9 @@ func (e Evidence) watched() proof {
 		return gapf(w.At, "no task matches the target").withRemedy(noTaskRemedy)
 	case w.At.IsZero():
 		return gapf(w.At, "no run or watch has checked the target yet")
+	case w.Retired != nil:
+		return gapf(w.At, "the target has not been found running since it was retired").
+			withRemedy("Remove it from the configuration. If a queue manager has this name again, run `mqhk run --target {target}`, which changes nothing.")
 	case !isFresh:
 		return unobservedf(w.At, "the target was last checked at %s", FormatTime(w.At))
 	}
