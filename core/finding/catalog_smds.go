@@ -24,7 +24,7 @@ var dataSetCatalog = []Entry{
 			when(sameStep, ExpansionFailed),
 			when(warningOfSameObject, StructureError, DataSetExpanded, DataSetCapacityLow, DataSetFull),
 		},
-		Meaning: "A shared message data set is full, or must expand and cannot. Puts of large messages fail with reason code 2192. " +
+		Meaning: "A shared message data set is full, or must expand and is not known to be able to. When it has no room, puts of large messages fail with reason code 2192. " +
 			"Once the data set has room again, the finding is a warning.",
 		Remedy: "Drain its queues, and remove whatever prevents expansion."},
 	{Code: DataSetExpanded, Severity: Warning,

@@ -93,13 +93,12 @@ func (w *storageWatch) updateDataSets() {
 // isDue reports whether MQ expands a data set with this usage, if it can.
 func isDue(usedPercent int64) bool { return usedPercent >= sizing.ExpandPercent }
 
-// forgetAnswers drops the evidence that a data set may expand, which can be hours old.
+// forgetAnswers drops the evidence that a data set may expand, which can be hours old. The setting of
+// its structure counts for other data sets too, so it stays, but is the next to be asked for.
 func (w *storageWatch) forgetAnswers(d *observe.DataSetUse) {
 	d.DSExpand = ""
 	d.ExpandSt = ""
-	if s := findStructure(w.Structures, d.Structure); s != nil && s.DSExpand == "YES" {
-		s.DSExpand = ""
-	}
+	w.Asked = slices.DeleteFunc(w.Asked, func(name string) bool { return name == question{}.String() })
 }
 
 // readUsage reads the usage into the reader. It returns the members that have listed all their open data sets.
@@ -148,6 +147,17 @@ type question struct{ structure, owner string }
 
 func (q question) String() string { return q.structure + "/" + q.owner }
 
+// rank is lowest for the question that says the most.
+func (q question) rank() int {
+	switch {
+	case q.structure == "":
+		return 0
+	case q.owner != "":
+		return 1
+	}
+	return 2
+}
+
 type urgency int
 
 const (
@@ -173,8 +183,8 @@ func (w *storageWatch) askAboutExpansion(depth observe.StorageDepth) {
 			turn[name] = i + 1
 		}
 		next := slices.MinFunc(slices.Collect(maps.Keys(open)), func(a, b question) int {
-			// EXPANDST comes first, because it says the most.
-			return cmp.Or(cmp.Compare(open[b], open[a]), cmp.Compare(turn[a.String()], turn[b.String()]), cmp.Compare(b.owner, a.owner), cmp.Compare(b.structure, a.structure))
+			return cmp.Or(cmp.Compare(open[b], open[a]), cmp.Compare(turn[a.String()], turn[b.String()]),
+				cmp.Compare(a.rank(), b.rank()), cmp.Compare(a.String(), b.String()))
 		})
 		isDone[next] = true
 		w.Asked = append(slices.DeleteFunc(w.Asked, func(name string) bool { return name == next.String() }), next.String())

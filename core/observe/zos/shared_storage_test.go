@@ -110,8 +110,15 @@ func TestDataSetsThatCannotExpand(t *testing.T) {
 		for _, i := range random.Perm(len(g.DataSets))[:1+random.IntN(len(g.DataSets))] {
 			d := &g.DataSets[i]
 			d.Usage.UsedPercent = zos.KnownNumber(90 + random.Int64N(9))
-			d.DSExpand = zos.No
-			d.Connections[0].Expansion = []string{"NORMAL", "FAILED", "MAXIMUM"}[random.IntN(3)]
+			switch random.IntN(3) {
+			case 0:
+				d.DSExpand = zos.No
+			case 1:
+				d.Connections[0].Expansion = "FAILED"
+			default:
+				s := slices.IndexFunc(g.Structures, func(s zos.Structure) bool { return s.Name == d.Structure })
+				g.Structures[s].Defined.DSExpand = zos.No
+			}
 			stuck = append(stuck, d.Structure+"/"+d.Owner)
 		}
 		g.watch(observe.AskInTurns)
@@ -136,10 +143,24 @@ func TestSlowExpansionIsNoAlarm(t *testing.T) {
 	for i := range g.DataSets {
 		g.DataSets[i].Usage.UsedPercent = zos.KnownNumber(85)
 	}
-	g.DataSets[5].Usage.UsedPercent = zos.KnownNumber(93)
-	for i := range 4 {
+	for i := range 6 { // one more data set begins to expand in every other watch
+		g.DataSets[i/2].Usage.UsedPercent = zos.KnownNumber(93)
 		if findings, _ := g.watch(observe.AskInTurns); len(findings) > 0 {
 			t.Errorf("watch %d: %v", i, findings)
 		}
+	}
+}
+
+func TestUnconfirmedExpansion(t *testing.T) {
+	g := &watchedGroup{t: t, Group: zostest.Group(zostest.Size{Members: 2, Structures: 2, Days: 1}), refused: "SMDSCONN"}
+	g.DataSets[0].Usage.UsedPercent = zos.KnownNumber(93)
+	g.watch(observe.AskInTurns)
+	if findings, _ := g.watch(observe.AskInTurns); len(findings) != 1 || !strings.Contains(findings[0].Message, "has needed an expansion since") {
+		t.Errorf("without an answer: %v", findings)
+	}
+	g.refused = ""
+	g.watch(observe.AskInTurns)
+	if findings, _ := g.watch(observe.AskInTurns); len(findings) > 0 {
+		t.Errorf("after MQ has answered: %v", findings)
 	}
 }
