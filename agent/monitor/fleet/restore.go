@@ -12,9 +12,9 @@ import (
 // Restore says which recovery needs log that is only in a store.
 type Restore struct {
 	For monitor.RestoreFor `json:"for"`
-	// BeforeRestart is set if the next start of the queue manager needs that restore, or may need it.
-	BeforeRestart bool      `json:"before_restart"`
-	Observed      time.Time `json:"observed"` // by a run; a later restore or checkpoint shows at the next run
+	// StartRecreates is set if the next start must re-create a damaged object, which is a media recovery.
+	StartRecreates bool      `json:"start_recreates,omitempty"`
+	Observed       time.Time `json:"observed"` // by a run; a later restore or checkpoint shows at the next run
 }
 
 // neededRestore returns what the newest run of any task has seen, or nil if no recovery needs a store.
@@ -36,10 +36,12 @@ func (f *Fleet) neededRestore(t *Target, manager string) *Restore {
 	isRecreatedAtStart := func(f Finding) bool {
 		return f.Code == finding.ObjectDamaged && (f.Object == manager || f.Object == objectCatalog)
 	}
-	if slices.ContainsFunc(t.Findings, isRecreatedAtStart) {
-		return &Restore{For: monitor.RestoreForMedia, BeforeRestart: true, Observed: newest.evidenceAt}
-	}
-	return &Restore{For: newest.restoreFor, BeforeRestart: newest.restoreFor == monitor.RestoreForRestart, Observed: newest.evidenceAt}
+	return &Restore{For: newest.restoreFor, StartRecreates: slices.ContainsFunc(t.Findings, isRecreatedAtStart), Observed: newest.evidenceAt}
+}
+
+// AffectsRestart reports whether the next start needs the restore, or may need it. r may be nil.
+func (r *Restore) AffectsRestart() bool {
+	return r != nil && (r.For == monitor.RestoreForRestart || r.StartRecreates)
 }
 
 // objectCatalog is the object that lists all others.
@@ -50,7 +52,7 @@ func (t *Target) RestoreSummary() string {
 	switch {
 	case t.Restore != nil && t.Restore.For == monitor.RestoreForRestart:
 		return "a restart would fail without a restore"
-	case t.Restore != nil && t.Restore.BeforeRestart:
+	case t.Restore.AffectsRestart():
 		return "a restart must re-create a damaged object, and can fail without a restore"
 	case t.Restore != nil:
 		return "only a damaged object needs a restore"
@@ -65,6 +67,10 @@ func (t *Target) RestoreText() string {
 	if t.Restore == nil {
 		return t.RestoreSummary()
 	}
-	return fmt.Sprintf("%s (as of %s); before that recovery, run `mqhk archive restore %s --for %s`",
-		t.RestoreSummary(), monitor.FormatTime(t.Restore.Observed), t.Name, t.Restore.For)
+	selection := "--for " + string(t.Restore.For)
+	if t.Restore.For == monitor.RestoreForRestart && t.Restore.StartRecreates {
+		selection = "--needed"
+	}
+	return fmt.Sprintf("%s (as of %s); before that recovery, run `mqhk archive restore %s %s`",
+		t.RestoreSummary(), monitor.FormatTime(t.Restore.Observed), t.Name, selection)
 }

@@ -19,8 +19,7 @@ func writeRestores(out *cliutil.Text, targets []*fleet.Target, verbose bool) {
 			continue
 		}
 		hasLines = true
-		wouldRestart := first.Restore == nil || !first.Restore.BeforeRestart
-		if len(similar) > maxLines && wouldRestart && !verbose {
+		if len(similar) > maxLines && !first.Restore.AffectsRestart() && !verbose {
 			out.Wrapped(continuation, fmt.Sprintf("%d targets: %s; --verbose lists them", len(similar), first.RestoreSummary()))
 			continue
 		}
