@@ -374,7 +374,7 @@ func (e Evidence) watched() proof {
 		return gapf(w.At, "no run or watch has checked the target yet")
 	case w.Retired != nil:
 		return gapf(w.At, "the target has not been found running since it was retired").
-			withRemedy("Remove it from the configuration. If a queue manager has this name again, run `mqhk run --target {target}`, which changes nothing.")
+			withRemedy("If a queue manager has this name again, run `mqhk run --target {target}`, which changes nothing. Otherwise remove the target from the configuration.")
 	case !isFresh:
 		return unobservedf(w.At, "the target was last checked at %s", FormatTime(w.At))
 	}

@@ -94,6 +94,14 @@ type Watch struct {
 	WasRetired time.Time `json:"was_retired,omitzero"`
 }
 
+// LastRetired returns when the target was last retired, or zero if it never was.
+func (w Watch) LastRetired() time.Time {
+	if w.Retired != nil {
+		return w.Retired.At
+	}
+	return w.WasRetired
+}
+
 // HostSurvey lists the queue managers of a host. The newest survey that has a target is the one that counts.
 type HostSurvey struct {
 	At      time.Time `json:"at"` // by the clock of the run's host, even for a simulated target

@@ -79,13 +79,15 @@ func TestNeighborWithADataPath(t *testing.T) {
 	if err := errors.Join(os.Mkdir(s.path("real"), 0o700), os.Rename(dspmq, original)); err != nil {
 		t.Fatal(err)
 	}
-	for state, status := range map[string]int{"Running as standby": 0, "Running": 3} {
+	for _, state := range []string{"Running as standby", "Running", "Running elsewhere"} {
 		script := fmt.Sprintf("#!/bin/sh\n'%s' \"$@\" | sed '/QMNAME(QM2)/s/STATUS([^)]*)/STATUS(%s)/'\n", original, state)
 		if err := os.WriteFile(dspmq, []byte(script), 0o700); err != nil {
 			t.Fatal(err)
 		}
 		s.run(0, "run")
-		s.run(status, "status")
+		if status := s.run(0, "status", "--fail-on", "never"); strings.Contains(status, "not-configured") != (state == "Running") {
+			t.Errorf("with a neighbor that is %q:\n%s", state, status)
+		}
 	}
 }
 

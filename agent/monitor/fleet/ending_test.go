@@ -207,6 +207,18 @@ func TestNoAlarmLastsForEver(t *testing.T) {
 
 		s.plan(by("logs", damaged))
 		s.watch.Retired = &record.Retirement{At: time.Now()}
+		s.expect("no-evidence") // until it has left the configuration
+	})
+}
+
+// A watch ends a retirement, but the queue manager that it has found may be a new one.
+func TestRunBeforeRetirementIsNoEvidence(t *testing.T) {
+	withSite(t, logs(nightly), func(s *site) {
+		s.plan(by("logs"))
+		time.Sleep(time.Minute)
+		s.watch.WasRetired = time.Now()
+		s.expect("no-evidence")
+		s.plan(by("logs"))
 		s.expect()
 	})
 }

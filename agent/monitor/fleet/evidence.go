@@ -135,6 +135,9 @@ func (f *Fleet) evidence(target mq.Target, tasks []expectedTask, now time.Time) 
 		}
 		task.Task = task.On(target)
 		t := f.runsByTask[target.Name][task.entry.Name].evidence(task, e, f.newestRun(target.Name, task.Plugin))
+		if !t.At.IsZero() && t.At.Before(e.Watch.LastRetired()) { // it may be about a deleted queue manager
+			t = new(taskRuns).evidence(task, e, &Run{})
+		}
 		validity := minAge
 		if !t.At.IsZero() && f.config.MaxAge == 0 {
 			validity = task.validity(t.At, minAge)

@@ -78,10 +78,11 @@ func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, b
 		return true
 	}
 	theirs := r.surveys[namesake.Name]
-	if theirs == nil { // the next run will tell, if there is one
+	if theirs == nil { // it is new, or has a warning of its own; but no run ever surveys an excluded one
 		return !policies.LeavesAlone(r.config.Policies, namesake.Target)
 	}
-	// Hosts that were set up alike have the same file too, so the other survey must also have found our target.
+	// If QM1 and QM2 are on one host with two addresses, both surveys have read the same mqs.ini, and each
+	// has found the other's target as a neighbor. The file alone would also match two hosts that were set up alike.
 	return theirs.Digest == r.surveys[beside.Name].Digest &&
 		slices.ContainsFunc(theirs.Neighbors, func(other observe.Neighbor) bool { return other.Name == beside.ManagerName() })
 }
@@ -101,7 +102,8 @@ func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (fin
 		leave = `Another target has this name, so this one needs a label. To leave it alone, add it, and put that label in "exclude" in the policy.`
 	case wasHere && (former.Retired == nil && former.Managed || former.Retired != nil && former.Retired.KeepsCopies):
 		return finding.Finding{}, false
-	case former.Retired != nil: // to undo the retirement would keep the copies of the deleted one for ever
+	case former.Retired != nil:
+		// "mqhk target retire --undo" would let init add it, but also keep the deleted queue manager's copies for ever.
 		add = "A retired target has this name, so init skips it. " + byHand
 	}
 	f := finding.New(finding.NotConfigured, "the queue manager %s on the same host is not configured, and MQ never removes its log", n.Name)

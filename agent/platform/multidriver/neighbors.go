@@ -3,6 +3,7 @@ package multidriver
 import (
 	"context"
 	"errors"
+	"slices"
 	"strings"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -27,7 +28,7 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 	neighbors, qmInis, mayBeShared := listNeighbors(mqini.Parse(list), except)
 	for i, path := range qmInis {
 		file, err := read(path)
-		if ctx.Err() != nil || errors.Is(err, connect.ErrUnreachable) || errors.As(err, new(*mq.TimeoutError)) {
+		if isUnanswered(ctx, err) {
 			return observe.Neighborhood{}, errors.Join(err, ctx.Err())
 		}
 		// On the passive node of an HA cluster, the file is missing, and so is the log.
@@ -35,14 +36,20 @@ func (Driver) Neighbors(ctx context.Context, querier mq.Querier, target mq.Targe
 		neighbors[i].LogGrows = log.Type.Value == mqini.Linear && log.Management.Value != mqini.Automatic
 	}
 	if mayBeShared {
-		// Without an answer, the neighbor counts as a queue manager of its own.
-		response, _ := querier.Query(ctx, mq.Query{Language: mq.CTL, QueueManager: target.ManagerName(), Text: strings.Join(listStates, " ")})
-		runsElsewhere := multi.RunningElsewhere(response.Body)
+		response, err := querier.Query(ctx, mq.Query{Language: mq.CTL, QueueManager: target.ManagerName(), Text: strings.Join(listStates, " ")})
+		if isUnanswered(ctx, err) {
+			return observe.Neighborhood{}, errors.Join(err, ctx.Err())
+		}
+		passive := multi.RunningElsewhere(response.Body) // none if dspmq has failed
 		for i := range neighbors {
-			neighbors[i].RunsElsewhere = runsElsewhere[neighbors[i].Name]
+			neighbors[i].RunsElsewhere = slices.Contains(passive, neighbors[i].Name)
 		}
 	}
 	return observe.NewNeighborhood(list, neighbors), nil
+}
+
+func isUnanswered(ctx context.Context, err error) bool {
+	return ctx.Err() != nil || errors.Is(err, connect.ErrUnreachable) || errors.As(err, new(*mq.TimeoutError))
 }
 
 // listStates is the command that shows the untranslated states of all queue managers.

@@ -43,11 +43,13 @@ var sharedLogPrefixes = []string{"running elsewhere", "running as standby"}
 
 // RunningElsewhere returns the queue managers whose log, according to the output of dspmq, is in use by
 // an instance on another host.
-func RunningElsewhere(dspmq []byte) map[string]bool {
+func RunningElsewhere(dspmq []byte) []string {
 	response, _ := mqsc.ParseResponse(dspmq) // output that cannot be read names none
-	names := map[string]bool{}
+	var names []string
 	for _, o := range response.Objects {
-		names[observe.Attribute(o, "QMNAME")] = hasAnyPrefix(observe.Attribute(o, "STATUS"), sharedLogPrefixes)
+		if hasAnyPrefix(observe.Attribute(o, "STATUS"), sharedLogPrefixes) {
+			names = append(names, observe.Attribute(o, "QMNAME"))
+		}
 	}
 	return names
 }
