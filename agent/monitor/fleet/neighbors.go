@@ -91,7 +91,7 @@ func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, b
 // an operator has retired as one that lives on.
 func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (finding.Finding, bool) {
 	label := policies.LabelFor(n.Name)
-	byHand := fmt.Sprintf(`Add a block for it, like that of %s at %s. If a policy in mode apply covers it, first give it a target block with mode = "plan".`, beside.Name, beside.At)
+	byHand := fmt.Sprintf("Add a block for it, like that of %s at %s. It then goes live if a policy in mode apply covers it.", beside.Name, beside.At)
 	add := cmp.Or(r.config.HowToAdd(beside), byHand)
 	leave := `To leave it alone, add it, and put its name in "exclude" in the policy.`
 	_, isInUse := r.byLabel[label]
