@@ -38,7 +38,7 @@ func (s safeFS) checkRoot() error {
 	case !info.IsDir():
 		return fmt.Errorf("%s: %w", s.root, ErrIrregularFile)
 	case runtime.GOOS != "windows" && info.Mode().Perm()&0o077 != 0:
-		return fmt.Errorf("%s has mode %04o, change it to 0700: %w", s.root, info.Mode().Perm(), ErrInsecureMode)
+		return fmt.Errorf("%s has mode %04o, change it to 0700 (on CIFS, with the mount option dir_mode=0700): %w", s.root, info.Mode().Perm(), ErrInsecureMode)
 	}
 	if err := acl.CheckPrivate(s.root); err != nil {
 		return fmt.Errorf("%w: %w", ErrInsecureMode, err)

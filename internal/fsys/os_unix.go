@@ -6,7 +6,6 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"runtime"
 	"syscall"
 )
 
@@ -18,10 +17,9 @@ func syncDir(path string) error {
 	}
 	defer f.Close()
 	err = f.Sync()
-	// AIX rejects fsync on a descriptor that is not open for writing, which a directory
-	// never is. There is no alternative, so ignore the error, as PostgreSQL's fsync_fname
-	// does.
-	if runtime.GOOS == "aix" && (errors.Is(err, syscall.EBADF) || errors.Is(err, syscall.EINVAL)) {
+	// Some systems cannot sync a directory: AIX, because it is not open for writing, and CIFS on
+	// Linux. There is no alternative, so ignore these two errors, as PostgreSQL's fsync_fname does.
+	if errors.Is(err, syscall.EBADF) || errors.Is(err, syscall.EINVAL) {
 		return nil
 	}
 	return err

@@ -3,7 +3,6 @@
 package registry
 
 import (
-	"errors"
 	"io/fs"
 	"os"
 	"syscall"
@@ -25,13 +24,4 @@ func copyOwner(file *os.File, old fs.FileInfo) error {
 		return nil
 	}
 	return file.Chown(int(stat.Uid), int(stat.Gid))
-}
-
-// syncDir makes a rename in a directory durable.
-func syncDir(dir string) error {
-	f, err := os.Open(dir)
-	if err != nil {
-		return err
-	}
-	return errors.Join(f.Sync(), f.Close())
 }

@@ -14,6 +14,3 @@ func isExecutable(string) bool { return true }
 
 // copyOwner does nothing, because a new file inherits its directory's ACL.
 func copyOwner(*os.File, fs.FileInfo) error { return nil }
-
-// syncDir does nothing, because Windows cannot sync a directory.
-func syncDir(string) error { return nil }

@@ -12,6 +12,7 @@ import (
 
 	"github.com/gofrs/flock"
 
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -107,7 +108,7 @@ func replaceFile(path string, text []byte) error {
 		}
 		return fmt.Errorf("%w; the file is unchanged", err)
 	}
-	return syncDir(filepath.Dir(path))
+	return fsys.Dir(filepath.Dir(path)).SyncDir(".")
 }
 
 // writeTemp writes text to tmp with the mode and owner of path.

@@ -11,6 +11,7 @@ import (
 	"io"
 	"net/rpc"
 	"os/exec"
+	"runtime"
 	"sync"
 	"sync/atomic"
 
@@ -42,7 +43,7 @@ func For(root string) *Dir {
 }
 
 func (d *Dir) needsChild() bool {
-	if !d.isNetwork.Load() && isOnNetwork(d.root) {
+	if !d.isNetwork.Load() && runtime.GOOS == "linux" && fsys.KindOf(d.root) != fsys.Local { // closing a file can wait for a server
 		d.isNetwork.Store(true)
 	}
 	return d.isNetwork.Load()

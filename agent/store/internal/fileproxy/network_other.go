@@ -1,5 +1,0 @@
-//go:build !linux
-
-package fileproxy
-
-func isOnNetwork(string) bool { return false }
