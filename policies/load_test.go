@@ -36,7 +36,7 @@ func TestLoadPolicy(t *testing.T) {
 		t.Errorf("task %q %q, store %q, at %s", task.Plugin, task.Name, task.Store, task.At)
 	}
 	rule := recovery.RetentionRule{Strategy: recovery.FastStartup, Margin: 2, KeepNewest: 3, RecoveryWindow: 7 * 24 * time.Hour, HasStore: true,
-		Unsaved: recovery.DeleteUnsaved, MaxDeletes: 100, MaxPercent: 50}
+		Unsaved: recovery.DeleteUnsaved, MaxDeletes: 100, MaxPercent: 50, Store: "vault"}
 	if diff := cmp.Diff(rule, task.RetentionRule()); diff != "" {
 		t.Errorf("retention rule (-want +got):\n%s", diff)
 	}

@@ -118,6 +118,7 @@ func (t Task) RetentionRule() recovery.RetentionRule {
 		MaxDeletes: t.Limits.MaxDeletes,
 		MaxPercent: t.Limits.MaxPercent,
 
+		Store:             t.Store,
 		TrustErrorLog:     t.TrustErrorLog,
 		RecoveryWindow:    t.RecoveryWindow,
 		WindowIsForTarget: t.windowIsForTarget,

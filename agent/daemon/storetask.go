@@ -120,10 +120,10 @@ func (r *storeRun) verify(ctx context.Context) error {
 	}
 	intact := make(map[string]int) // by store; a line for each copy would inflate the ledger
 	for _, c := range slices.Concat(list.Copies, list.Documents) {
-		if c.Problem == "" {
-			intact[c.Store]++
-		} else {
+		if c.Problem != "" {
 			list.Problems = append(list.Problems, c.Problem)
+		} else if !c.Offline {
+			intact[c.Store]++
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(intact)) {

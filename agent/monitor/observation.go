@@ -257,7 +257,7 @@ func AlarmFinding(a ledger.Alarm) OpenFinding {
 		f.CheckedBy = []Check{{checkRestore, a.Segment}, {checkRestore, allObjects}}
 		ending = "a restore succeeds, or a run finds that none is needed"
 	}
-	if a.Code == finding.StoreUnreadable {
+	if a.Code == finding.StoreUnreadable || a.Code == finding.CopyOffline { // a run reports both itself
 		f.CheckedBy = append(f.CheckedBy, Check{checkListing, a.Store}, Check{checkListing, allObjects})
 		ending = "a run or this command can read the store"
 	}

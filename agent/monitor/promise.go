@@ -206,7 +206,7 @@ func IsStoreFailure(f finding.Finding) bool {
 	if f.Code == finding.TaskFailed {
 		return f.Object == ledger.VerifyCommand || f.Object == ledger.RestoreCommand || f.Object == ledger.PruneCommand
 	}
-	return f.Severity == finding.Critical && (f.Code == finding.StoreUnreadable || f.Code == finding.CopyDamaged)
+	return f.Severity == finding.Critical && (f.Code == finding.StoreUnreadable || f.Code == finding.CopyDamaged || f.Code == finding.CopyOffline)
 }
 
 // explainsGaps reports whether f is a cause of missing evidence. One cause is one problem, so

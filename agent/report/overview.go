@@ -153,6 +153,14 @@ type occurrence struct {
 	Text    string
 }
 
+// Blocked is like [finding.Finding.Blocked], and knows what the rest of the plan does.
+func (p problem) Blocked() string {
+	if p.blocksOnlyMember {
+		return "deletion on that member"
+	}
+	return p.Finding.Blocked()
+}
+
 // Title returns the severity as shown in a list of problems.
 func (p problem) Title() cell {
 	tones := map[finding.Severity]tone{finding.Info: toneDim, finding.Warning: toneWarning}
@@ -177,6 +185,22 @@ func (o overview) summaryProblems() []problem {
 	})
 }
 
+// isOnlyOfOtherTasks reports whether f comes only from tasks that do not delete log, such as a
+// script or a backup. It stops those tasks, and the log is cleaned as usual.
+func isOnlyOfOtherTasks(f finding.Finding, plans []record.Target) bool {
+	isReported := false
+	for _, p := range plans {
+		if !slices.ContainsFunc(p.Findings, func(other finding.Finding) bool { return other.Subject() == f.Subject() }) {
+			continue
+		}
+		if p.Script == "" && !p.HasNoLog() {
+			return false
+		}
+		isReported = true
+	}
+	return isReported
+}
+
 // groupProblems groups the findings of targets, worst first. A finding that a target has
 // under every policy is listed once, without the policies.
 func groupProblems(targets ...target) (problems []problem) {
@@ -194,9 +218,7 @@ func groupProblems(targets ...target) (problems []problem) {
 				if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(other result) bool { return !slices.Contains(other.health.Findings, f) }) {
 					name = r.label()
 				}
-				if slices.ContainsFunc(r.plans, func(p record.Target) bool { return p.Script != "" && slices.Contains(p.Findings, f) }) {
-					f.BlocksDeletion = false // it blocks only the commands of that script
-				}
+				f.BlocksDeletion = f.BlocksDeletion && !isOnlyOfOtherTasks(f, r.plans)
 				f.Message = f.Text(t.name)
 				all = append(all, located{f, name, isBlocked})
 			}

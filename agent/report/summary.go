@@ -331,9 +331,6 @@ func (c changes) formatDeleted(format func(int) string) string {
 // maxListed limits the messages per problem, and the names per list, in a summary.
 const maxListed = 3
 
-// blocksDeletionNote follows a finding that blocks deletion.
-const blocksDeletionNote = "This blocks deletion."
-
 // problemDetail says how much a list of problems has about each.
 type problemDetail int
 
@@ -362,13 +359,8 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, deta
 		if more := len(p.Occurrences) - len(item); more > 0 {
 			item = append(item, plain(fmt.Sprintf("and %d more", more)))
 		}
-		switch {
-		case p.blocksOnlyMember:
-			item = append(item, plain("This blocks deletion on that member."))
-		case p.BlocksDeletion && p.Code == finding.StoreUnreadable:
-			item = append(item, plain("This blocks the deletion of log that needs a copy."))
-		case p.BlocksDeletion:
-			item = append(item, plain(blocksDeletionNote))
+		if blocked := p.Blocked(); blocked != "" {
+			item = append(item, plain("This blocks "+blocked+"."))
 		}
 		isOfOneTarget := len(p.Occurrences) == 1 && len(p.Occurrences[0].Targets) == 1 // then its tasks differ
 		if len(p.remedies) > 1 && (detail == withAllRemedies || p.finishesRun && isOfOneTarget) {

@@ -93,6 +93,11 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 	if ledgerErr != nil {
 		result.Host = append(result.Host, checkResult("ledger", ledgerErr, platform.ForDelete, platform.ForSave, platform.ForImages))
 	}
+	for _, f := range sess.networkLedgerFindings() {
+		check := checkResult("ledger on a local disk", errors.New(f.Message+". "+f.Remedy), platform.ForDelete, platform.ForSave, platform.ForImages)
+		check.Optional = true
+		result.Host = append(result.Host, check)
+	}
 	for _, block := range sess.Config.Stores { // one that no task uses any more may still have copies
 		isRead := slices.ContainsFunc(sess.targets.list, func(t mq.Target) bool { return sess.readsAnythingIn(ctx, t, block.Name) })
 		if isRead || len(logDirs[block.Name]) > 0 || len(sess.selection.Targets) == 0 {
@@ -363,7 +368,10 @@ func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, lo
 	}
 	if isRemote || err != nil {
 		checks = append(checks, checkResult(label+" "+location, err, platform.ForSave, platform.ForRestore))
-		checks[0].Detail = cmp.Or(checks[0].Detail, "can be listed; writing is not tested")
+		checks[0].Detail = cmp.Or(checks[0].Detail, "can be listed")
+		if err == nil && len(logDirs) > 0 { // a task writes to it
+			checks = append(checks, checkStoreWrite(ctx, remote))
+		}
 	} else if block.Path != "" && len(logDirs) > 0 {
 		checks = append(checks, platform.CheckDirectory(label, block.Path, platform.ForSave, platform.ForRestore))
 	}
@@ -376,4 +384,14 @@ func (s *Session) checkStoreAccess(ctx context.Context, block policies.Store, lo
 		}
 	}
 	return checks
+}
+
+// checkStoreWrite makes the only change of "mqhk target check", to an object of its own.
+func checkStoreWrite(ctx context.Context, remote store.Remote) platform.CheckResult {
+	hasConditions, err := remote.TestWrite(ctx)
+	description := "conditional write of a probe object, which is then deleted"
+	if err == nil && !hasConditions {
+		description = "write of a probe object, which is then deleted; the server has no conditional writes, so its hosts should share a ledger"
+	}
+	return checkResult("store "+remote.Name()+": "+description, err, platform.ForSave)
 }

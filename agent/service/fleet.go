@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/store"
+	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
@@ -38,8 +39,10 @@ func (s *Session) FleetConfig() fleet.Config {
 		Stores:             s.storeChecker(),
 		DiskWarningPercent: s.diskWarningPercent,
 		StateDisk:          s.stateDisk,
-		UnknownNames:       s.unknownNameFindings,
-		Clocks:             s.simulatedClocks,
+		SetupFindings: func(ctx context.Context) []finding.Finding {
+			return append(s.unknownNameFindings(ctx), s.networkLedgerFindings()...)
+		},
+		Clocks: s.simulatedClocks,
 	}
 	if s.Config.IsPartial { // a store that it lacks has not been removed
 		config.Stores = nil

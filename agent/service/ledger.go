@@ -65,6 +65,9 @@ func (s *Service) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
 	if err != nil {
 		return nil, err
 	}
+	for _, f := range s.networkLedgerFindings() { // a site with only cron may never look at the status
+		s.Log.Warn(f.Message, "remedy", f.Remedy)
+	}
 	l, err := ledger.Open(ctx, dir, options)
 	return l, ClassifyLedgerError(err)
 }

@@ -2,6 +2,7 @@ package service
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -66,7 +67,9 @@ func storeSchemas() map[string]schema.Schema {
 			{Name: "ca_file", Kind: schema.String, Doc: "PEM file with the certificates to trust, relative to the configuration file (default those of the system)."},
 			{Name: "allow_http", Kind: schema.Bool, Doc: "Allow an `http://` endpoint, whose traffic others can read and modify."},
 			{Name: "timeout", Kind: schema.Duration, Default: s3store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
-				Doc: "Time without progress after which a request fails. A request is tried up to three times, but a server that does not respond to a read is not contacted for 30 seconds."},
+				Doc: "Time without progress after which a request fails. A request that the server refuses or throttles is repeated for half of this time, but at most 30 times. A server that does not respond to a read is not contacted for 30 seconds."},
+			{Name: "kms_key", Kind: schema.String,
+				Doc: "ARN of the KMS key with which the server encrypts each object (SSE-KMS). It needs `kms:GenerateDataKey` and `kms:Decrypt`, and does not replace `encryption_identity`."},
 			{Name: "encryption", Kind: schema.String, OneOf: []string{noEncryption},
 				Doc: "Take new copies without `encryption_identity`. Whoever can read the bucket can then read the messages in them."},
 			compress, localRate, library, identity, recipients, grace,
@@ -134,7 +137,7 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 		return s3store.New(s3store.Config{
 			Endpoint: settings.String("endpoint"), AllowHTTP: settings.Bool("allow_http"), Timeout: settings.Duration("timeout"),
 			Bucket: settings.String("bucket"), Prefix: settings.String("prefix"), Region: settings.String("region"),
-			AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"),
+			AccessKey: settings.String("access_key"), SecretKey: settings.String("secret_key"), KMSKey: settings.String("kms_key"),
 			CAFile: policies.ResolvePath(block.Settings.Dir(), settings.String("ca_file")),
 		}, store.Config{Name: block.Name, Compress: compress, Keys: keys, RequiresKey: requiresKey, Rate: rate, GracePeriod: grace, Ledger: checksums})
 	}
@@ -155,19 +158,20 @@ func parseKeys(block policies.Store, settings schema.Value) (*store.Keys, error)
 	return keys, nil
 }
 
-// checkEncryption returns an error with advice if a store takes no new copies for lack of a key.
+// checkEncryption returns an error with advice if a store takes no new copies because of its keys.
 func checkEncryption(backend store.Store) error {
 	catalog, ok := backend.(store.Catalog)
 	if !ok {
 		return nil
 	}
-	if err := catalog.CheckEncryption(); err != nil {
+	err := catalog.CheckEncryption()
+	if errors.Is(err, store.ErrUnencrypted) {
 		return fmt.Errorf(`%w; give the store an encryption_identity, or set encryption = "none"; see docs/guides/stores.md#encrypt-copies`, err)
 	}
-	return nil
+	return err
 }
 
-// warnOfUnencryptedStores logs each store that takes no new copies for lack of a key.
+// warnOfUnencryptedStores logs each store that takes no new copies because of its keys.
 func (s *Service) warnOfUnencryptedStores(config *policies.Configuration) {
 	stores, _, _ := newStores(nil, nil, config.Stores...) // policies.Load has reported any error
 	for _, block := range config.Stores {

@@ -96,7 +96,7 @@ func isNameOf(n policies.UnknownName, p policies.Policy) bool {
 	return n.Policy == p.Name && n.At.File == p.At.File
 }
 
-// unknownNameFindings implements [fleet.Config.UnknownNames].
+// unknownNameFindings is part of [fleet.Config.SetupFindings].
 func (s *Session) unknownNameFindings(ctx context.Context) []finding.Finding {
 	isSelected := func(n policies.UnknownName) bool {
 		return slices.ContainsFunc(s.wholeSession().Policies, func(p policies.Policy) bool { return isNameOf(n, p) })

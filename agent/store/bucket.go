@@ -26,7 +26,7 @@ type Bucket interface {
 	// Location returns the address of the store's root, for messages.
 	Location() string
 	// Get opens an object and returns its size. If the object does not exist, the error
-	// wraps fs.ErrNotExist.
+	// wraps fs.ErrNotExist. If it must be retrieved first, the error wraps ErrOffline.
 	Get(ctx context.Context, key string) (io.ReadCloser, int64, error)
 	// List yields the objects whose keys begin with prefix. Keys with a further slash are
 	// yielded once, up to and including that slash. List ends after an error. It may
@@ -49,6 +49,8 @@ type Object struct {
 	Key     string
 	Size    int64
 	Version string // changes when the content changes
+	// MayBeOffline means that the storage class may require a retrieval before Get works.
+	MayBeOffline bool
 }
 
 const (
@@ -70,11 +72,12 @@ type bucketStorage struct {
 	mu         sync.Mutex
 	manifests  map[Object][]byte // a cache, because a run lists the store several times
 	cacheBytes int
+	offline    map[Object]bool // of the objects that may be offline, and have been tried
 }
 
 func newBucketStorage(bucket Bucket) *bucketStorage {
 	noLock := func(context.Context, string) (func() error, error) { return func() error { return nil }, nil }
-	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock), manifests: map[Object][]byte{}}
+	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock), manifests: map[Object][]byte{}, offline: map[Object]bool{}}
 }
 
 func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, error) {
@@ -138,7 +141,7 @@ func (b *bucketStorage) cachedManifest(ctx context.Context, object Object) ([]by
 		return text, nil
 	}
 	text, err := b.readManifest(ctx, object.Key)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBadManifest) || len(text) > maxPrefetchBytes {
+	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBadManifest) || errors.Is(err, ErrOffline) || len(text) > maxPrefetchBytes {
 		return nil, nil // read again, and reported, in its turn
 	}
 	if err != nil || object.Version == "" {

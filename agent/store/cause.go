@@ -14,7 +14,7 @@ type Cause struct {
 }
 
 // errorKinds has an error before those that it wraps.
-var errorKinds = []error{ErrAltered, ErrUnauthenticated, ErrUntrusted, ErrNoKey, errSchema, ErrBadManifest, ErrDamaged, ErrNotFound, ErrMissing}
+var errorKinds = []error{ErrAltered, ErrUnauthenticated, ErrUntrusted, ErrNoKey, errSchema, ErrBadManifest, ErrDamaged, ErrOffline, ErrNotFound, ErrMissing}
 
 // CauseOf returns the cause of an error of the named store, or the zero Cause if err is nil.
 func CauseOf(storeName string, err error) Cause {

@@ -97,6 +97,8 @@ func (d *directory) list(ctx context.Context, dir, from string) ([]string, listi
 
 func (*directory) prefetch(context.Context, []string) error { return nil }
 
+func (*directory) findOffline(context.Context, []string) (map[string]bool, error) { return nil, nil }
+
 func (d *directory) checkExists(ctx context.Context, dir string) error {
 	_, err := lookUp(ctx, d, func(fsys.FS) (struct{}, error) { return struct{}{}, d.findMissing(dir) })
 	return err

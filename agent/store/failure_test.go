@@ -70,7 +70,7 @@ func (b *memoryBucket) List(_ context.Context, prefix, _ string) iter.Seq2[Objec
 			return
 		}
 		for key, data := range objects {
-			if strings.HasPrefix(key, prefix) && !yield(Object{key, int64(len(data)), digestOf(data)}, nil) {
+			if strings.HasPrefix(key, prefix) && !yield(Object{Key: key, Size: int64(len(data)), Version: digestOf(data)}, nil) {
 				return
 			}
 		}

@@ -22,6 +22,7 @@ type Keys struct {
 	recipients     []age.Recipient
 	names          []string // the public key of each recipient
 	isRecoveryOnly bool
+	encryptErr     error // why nothing can be encrypted to the recipients; decrypting does not need them
 }
 
 // ParseKeys parses the settings "encryption_identity", which holds one or more secret keys as written
@@ -77,9 +78,43 @@ func ParseKeys(identity string, recipients []string) (*Keys, error) {
 		}
 	}
 	if _, err := age.Encrypt(io.Discard, k.recipients...); err != nil {
-		return nil, fmt.Errorf(`"encryption_recipients" cannot be used with "encryption_identity": %w`, err)
+		_, isPostQuantum := identities[0].(*age.HybridIdentity)
+		k.encryptErr = MixedKeysError{isPostQuantum}
 	}
 	return k, nil
+}
+
+// MixedKeysError reports that the keys for new copies are of two kinds, which age refuses. Since
+// version 1.4, age-keygen makes post-quantum keys by default, so a rotation can cause this.
+type MixedKeysError struct{ isIdentityPostQuantum bool }
+
+// keyKind is a kind of age key, and the command that creates one.
+type keyKind struct{ name, keygen string }
+
+func (e MixedKeysError) kinds() (identity, recipient keyKind) {
+	classic := keyKind{"classic", "age-keygen -pq=false"}
+	postQuantum := keyKind{"post-quantum", "age-keygen -pq"}
+	if e.isIdentityPostQuantum {
+		return postQuantum, classic
+	}
+	return classic, postQuantum
+}
+
+func (e MixedKeysError) Error() string { return e.Cause() + ". " + e.Remedy() }
+
+// Cause returns a clause that describes the keys.
+func (e MixedKeysError) Cause() string {
+	identity, recipient := e.kinds()
+	return fmt.Sprintf("the first key in encryption_identity is %s, encryption_recipients has a %s key, and age cannot encrypt to both",
+		identity.name, recipient.name)
+}
+
+// Remedy returns sentences with both ways to make the keys of one kind.
+func (e MixedKeysError) Remedy() string {
+	identity, recipient := e.kinds()
+	return fmt.Sprintf("Either create a key with `%s`, and put it at the top of the file of encryption_identity, above the other keys. "+
+		"Or create a new recovery key with `%s`, and list its public key in encryption_recipients instead of the %s one. "+
+		"Keep all old keys, because older copies need them. See docs/guides/stores.md#rotate-the-key.", recipient.keygen, identity.keygen, recipient.name)
 }
 
 // IsRecoveryOnly reports whether every identity is also in "encryption_recipients", as when a

@@ -2,7 +2,9 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"io"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -44,10 +46,6 @@ func TestEncryptedConformance(t *testing.T) {
 
 func TestParseKeysErrors(t *testing.T) {
 	secret, public := newKey(t)
-	hybrid, err := age.GenerateHybridIdentity()
-	if err != nil {
-		t.Fatal(err)
-	}
 	for _, test := range []struct {
 		identity   string
 		recipients []string
@@ -57,11 +55,53 @@ func TestParseKeysErrors(t *testing.T) {
 		{public, nil, `"encryption_identity" is not`},
 		{secret[:len(secret)-1], nil, `"encryption_identity" is not`},
 		{secret, []string{public, secret}, `element 2 of "encryption_recipients"`},
-		{secret, []string{hybrid.Recipient().String()}, `"encryption_recipients" cannot be used with "encryption_identity"`},
 	} {
 		_, err := ParseKeys(test.identity, test.recipients)
 		if err == nil || !strings.Contains(err.Error(), test.want) || strings.Contains(err.Error(), secret[20:40]) || strings.Contains(err.Error(), "\n") {
 			t.Errorf("got %v, want one line with %s and without the key", err, test.want)
+		}
+	}
+}
+
+// After a rotation to a key of the other kind, old copies can be read, and no new one is made. Each
+// of the two ways in the error makes the store work again.
+func TestMixedKeys(t *testing.T) {
+	keygen := map[string]func() (secret, public string){
+		"`age-keygen -pq=false`": func() (string, string) { return newKey(t) },
+		"`age-keygen -pq`": func() (string, string) {
+			identity, err := age.GenerateHybridIdentity()
+			if err != nil {
+				t.Fatal(err)
+			}
+			return identity.String(), identity.Recipient().String()
+		},
+	}
+	commands := slices.Collect(maps.Keys(keygen))
+	for i, oldKind := range commands {
+		newKind := commands[1-i]
+		oldKey, _ := keygen[oldKind]()
+		_, recovery := keygen[oldKind]()
+		rotated, _ := keygen[newKind]()
+		files := crashtest.New()
+		old := put(t, newStoreOn(files, withKeys(t, oldKey, recovery)), extent("S0000001.LOG"), Metadata{}, []byte("old"))
+
+		mixed := newStoreOn(files, withKeys(t, rotated+"\n"+oldKey, recovery))
+		if err := mixed.Verify(t.Context(), old); err != nil {
+			t.Error(err)
+		}
+		_, err := mixed.Put(t.Context(), extent("S0000002.LOG"), Metadata{}, strings.NewReader("new"))
+		if err == nil || !strings.Contains(err.Error(), "create a key with "+oldKind) || !strings.Contains(err.Error(), "recovery key with "+newKind) {
+			t.Fatalf("got %v", err)
+		}
+
+		topKey, _ := keygen[oldKind]()
+		_, newRecovery := keygen[newKind]()
+		for n, keys := range []func(*Config){withKeys(t, topKey+"\n"+rotated+"\n"+oldKey, recovery), withKeys(t, rotated+"\n"+oldKey, newRecovery)} {
+			repaired := newStoreOn(files, keys)
+			put(t, repaired, extent(fmt.Sprintf("S000001%d.LOG", n)), Metadata{}, []byte("new"))
+			if err := repaired.Verify(t.Context(), old); err != nil {
+				t.Error(err)
+			}
 		}
 	}
 }

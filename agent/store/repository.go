@@ -342,8 +342,17 @@ func (r *Repository) readEntries(ctx context.Context, reader *manifestReader, na
 		if err := r.compareWithLedger(ctx, manifests); err != nil {
 			return err
 		}
-		for _, m := range manifests {
+		contents := make([]string, len(manifests))
+		for i, m := range manifests {
+			contents[i] = m.contentPath()
+		}
+		offline, err := reader.files.findOffline(ctx, contents)
+		if err != nil {
+			return err
+		}
+		for i, m := range manifests {
 			entry := r.newEntry(ctx, reader.files, m)
+			entry.Copy.Offline = offline[contents[i]]
 			if errors.Is(entry.Problem, stall.ErrHung) { // it says nothing about the copy
 				return entry.Problem
 			}

@@ -49,6 +49,8 @@ type listing interface {
 	index
 	// prefetch announces the manifests that are read next.
 	prefetch(ctx context.Context, names []string) error
+	// findOffline reports for which of the named files a read would fail with ErrOffline.
+	findOffline(ctx context.Context, names []string) (map[string]bool, error)
 }
 
 // lockedSegment changes the files of one segment.

@@ -121,8 +121,8 @@ type Catalog interface {
 	ReadLog(ctx context.Context, dst io.Writer, content io.Reader, logPath string) error
 	// HasKey reports whether the store encrypts and authenticates its copies.
 	HasKey() bool
-	// CheckEncryption returns ErrUnencrypted if the store takes no new copies or documents for
-	// lack of a key. Those that it has can still be read, verified and pruned.
+	// CheckEncryption returns ErrUnencrypted or a [MixedKeysError] if the store takes no new copies or
+	// documents. Those that it has can still be read, verified and pruned.
 	CheckEncryption() error
 	// Adopt verifies an unauthenticated copy and authenticates its manifest, unless the
 	// ledger contradicts it.
@@ -141,6 +141,9 @@ type Remote interface {
 	Location() string
 	// Ping checks that the store can be listed. It writes nothing.
 	Ping(ctx context.Context) error
+	// TestWrite writes, replaces, reads and deletes an object of its own. hasConditions is false
+	// if the server would let a write replace an object that has changed meanwhile.
+	TestWrite(ctx context.Context) (hasConditions bool, err error)
 }
 
 // Form is the kind of content in a copy.

@@ -138,7 +138,10 @@ func (r *Repository) HasKey() bool { return r.keys != nil }
 
 // CheckEncryption implements [Catalog].
 func (r *Repository) CheckEncryption() error {
-	if r.requiresKey && r.keys == nil {
+	switch {
+	case r.keys != nil:
+		return r.keys.encryptErr
+	case r.requiresKey:
 		return ErrUnencrypted
 	}
 	return nil

@@ -142,7 +142,7 @@ func SplitRanges(copies []Copy) [][]Copy {
 	for _, group := range repeat.Group(copies, func(c Copy) [3]string { return [3]string{c.Store, c.QueueManager, c.Incarnation} }) {
 		ranges = append(ranges, repeat.Split(group, func(previous, c Copy) bool {
 			return repeat.Follows(previous.name(), c.name()) && previous.DeleteAfter.Equal(c.DeleteAfter) && previous.Unauthenticated == c.Unauthenticated &&
-				previous.Cause == c.Cause
+				previous.Cause == c.Cause && previous.Offline == c.Offline
 		})...)
 	}
 	return ranges

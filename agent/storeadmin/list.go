@@ -40,6 +40,7 @@ type Copy struct {
 	Problem         string    `json:"problem,omitempty"`         // empty if the copy is intact
 	DeleteAfter     time.Time `json:"delete_after,omitzero"`     // if a prune has marked the copy, the end of its grace period
 	Unauthenticated bool      `json:"unauthenticated,omitempty"` // it awaits adoption
+	Offline         bool      `json:"offline,omitempty"`         // it must be retrieved, as from Glacier, before it can be read
 
 	Cause store.Cause `json:"-"` // of Problem
 
@@ -60,7 +61,7 @@ type verifier interface {
 
 func newCopy(catalog verifier, e store.Entry, target string) Copy {
 	c := Copy{
-		Store: catalog.Name(), Manifest: e.Manifest, DeleteAfter: e.DeleteAfter, Unauthenticated: e.Unauthenticated,
+		Store: catalog.Name(), Manifest: e.Manifest, DeleteAfter: e.DeleteAfter, Unauthenticated: e.Unauthenticated, Offline: e.Copy.Offline,
 		problem: e.Problem, isConfirmed: e.Confirmed, stored: e.Copy, catalog: catalog, target: target,
 	}
 	if e.Problem != nil {

@@ -64,6 +64,7 @@ func (s Stores) verify(ctx context.Context, list CopyList, only string) (CopyLis
 	defer meter.Finish()
 	list.Copies = list.verify(ctx, list.Copies, meter)
 	list.Documents = list.verify(ctx, list.Documents, meter)
+	s.reportOffline(ctx, &list)
 	s.addLosses(ctx, &list)
 	return list, ctx.Err()
 }
@@ -72,6 +73,11 @@ func (s Stores) verify(ctx context.Context, list CopyList, only string) (CopyLis
 func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Meter) []Copy {
 	checked := copies[:0]
 	for _, c := range copies {
+		if c.Offline && c.Problem == "" {
+			meter.Add(c.Bytes)
+			checked = append(checked, c)
+			continue
+		}
 		err := c.catalog.Verify(ctx, c.stored)
 		meter.Add(c.Bytes)
 		c.problem = err
@@ -103,6 +109,30 @@ func (l *CopyList) verify(ctx context.Context, copies []Copy, meter *progress.Me
 		checked = append(checked, c)
 	}
 	return checked
+}
+
+// reportOffline raises an alarm for the offline copies that the last run has needed. The others may
+// stay offline until they are pruned.
+func (s Stores) reportOffline(ctx context.Context, list *CopyList) {
+	needed := map[string]map[string]bool{} // by target
+	for i, c := range list.Copies {
+		if !c.Offline || c.Problem != "" {
+			continue
+		}
+		if needed[c.target] == nil && s.Ledger != nil {
+			names, err := neededCopies(ctx, s.Ledger, c.target)
+			list.addProblem(c.Store, c.target, err)
+			needed[c.target] = names
+		}
+		if s.Ledger != nil && !needed[c.target][c.ID().String()] {
+			continue
+		}
+		err := fmt.Errorf("store %s: verifying %s: %w", c.Store, c.stored.Segment, store.ErrOffline)
+		list.Copies[i].Problem = err.Error()
+		list.Copies[i].Cause = store.CauseOf(c.Store, err)
+		list.Incomplete = true
+		list.addAlarm(finding.CopyOffline, c.Store, c.target, err)
+	}
 }
 
 func isDamage(err error) bool {
@@ -170,10 +200,10 @@ func (l *CopyList) Verifications(targets []mq.Target) []ledger.Verification {
 	for _, copies := range repeat.Group(slices.Concat(l.Copies, l.Documents), func(c Copy) [2]string { return [2]string{c.Store, c.QueueManager} }) {
 		result := ledger.Verification{Store: copies[0].Store}
 		for _, c := range copies {
-			if c.Problem == "" {
-				result.Intact++
-			} else {
+			if c.Problem != "" {
 				result.Failed++
+			} else if !c.Offline {
+				result.Intact++
 			}
 		}
 		for _, t := range targets {

@@ -12,17 +12,20 @@ import (
 
 // EncodeCopies returns the response to a STORE query for manifests.
 func EncodeCopies(copies iter.Seq[recovery.Copy]) []byte {
-	columns := []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "FIRST", "LAST", "BYTES", "SHA256", "VERIFIED", "INCARNATION"}
+	columns := []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "FIRST", "LAST", "BYTES", "SHA256", "VERIFIED", "INCARNATION", "OFFLINE"}
 	return encodeTable(columns, copies, func(c recovery.Copy) []string {
-		verified := "NO"
-		if c.Verified {
-			verified = "YES"
-		}
 		return []string{
 			c.Store, c.Segment.QueueManager, c.Segment.Library, c.Segment.Name, c.Opened, c.Closed, c.From, c.To,
-			strconv.FormatInt(c.Bytes, 10), c.SHA256, verified, c.Incarnation,
+			strconv.FormatInt(c.Bytes, 10), c.SHA256, yesOrNo(c.Verified), c.Incarnation, yesOrNo(c.Offline),
 		}
 	})
+}
+
+func yesOrNo(b bool) string {
+	if b {
+		return "YES"
+	}
+	return "NO"
 }
 
 // DecodeCopies reads the response to a STORE query for manifests, and ignores the rows of
@@ -58,6 +61,7 @@ func decodeCopy(queueManager string, row mq.Row, checkName func(recovery.Segment
 		SHA256:      row.Text("SHA256"),
 		Verified:    strings.EqualFold(verified, "YES") || verified == "1",
 		Incarnation: row.Text("INCARNATION"),
+		Offline:     strings.EqualFold(row.Text("OFFLINE"), "YES"),
 	}
 	if err := checkName(c.Segment); err != nil {
 		return c, err

@@ -31,12 +31,12 @@ func TestTablesOfPreviousRelease(t *testing.T) {
 			}
 			return history, problems
 		})
-	checkTable(t, "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION\n"+
-		"vault,QM1,LIB,AMQA000001,2026-05-27-12.20.00.000000,2026-05-27-13.59.00.000000,1,2,3,ab,YES,id\n",
+	checkTable(t, "STORE,QUEUE_MANAGER,LIBRARY,SEGMENT,OPENED,CLOSED,FIRST,LAST,BYTES,SHA256,VERIFIED,INCARNATION,OFFLINE\n"+
+		"vault,QM1,LIB,AMQA000001,2026-05-27-12.20.00.000000,2026-05-27-13.59.00.000000,1,2,3,ab,YES,id,YES\n",
 		[]recovery.Copy{{
 			Segment: recovery.SegmentID{QueueManager: "QM1", Library: "LIB", Name: "AMQA000001"}, Store: "vault",
 			Opened: "2026-05-27-12.20.00.000000", Closed: "2026-05-27-13.59.00.000000", From: "1", To: "2",
-			Bytes: 3, SHA256: "ab", Verified: true, Incarnation: "id",
+			Bytes: 3, SHA256: "ab", Verified: true, Incarnation: "id", Offline: true,
 		}},
 		func(copies []recovery.Copy) []byte { return EncodeCopies(slices.Values(copies)) },
 		func(on string, body []byte) ([]recovery.Copy, []error) {

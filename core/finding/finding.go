@@ -64,7 +64,7 @@ type Code string
 type Finding struct {
 	Code           Code        `json:"code"`                      // see docs/reference/findings.md
 	Severity       Severity    `json:"severity"`                  // info, warning or critical
-	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // nothing is deleted on the target, or on the member of a group that it is about; store-unreadable blocks only what depends on a copy
+	BlocksDeletion bool        `json:"blocks_deletion,omitempty"` // the task deletes nothing on the target, or on the member of a group that it is about; store-unreadable blocks only what depends on a copy
 	Object         string      `json:"object,omitempty"`          // what it is about, such as a structure or a store; empty for the whole target
 	Measurement    Measurement `json:"measurement,omitzero"`      // the value that caused it, if any
 	Message        string      `json:"message"`                   // what was observed
@@ -169,6 +169,17 @@ const ExtentChecksums = "extent checksums"
 // casts no doubt on the segments on the system, so it blocks only what depends on a copy.
 func (f Finding) BlocksAllLog() bool { return f.BlocksDeletion && f.Code != StoreUnreadable }
 
+// Blocked returns what f blocks, as the object of that verb, or "".
+func (f Finding) Blocked() string {
+	switch {
+	case f.BlocksAllLog():
+		return "deletion of log"
+	case f.BlocksDeletion:
+		return "the deletion of log that needs a copy"
+	}
+	return ""
+}
+
 // IsBlockingFault reports whether f blocks deletion because something is wrong or unknown, unlike
 // a hold or a limit. A reply that is not understood is only a warning, but hides as much.
 func (f Finding) IsBlockingFault() bool {
@@ -182,7 +193,7 @@ func (f Finding) NeedsApply() bool {
 	case SegmentDamaged, StoreUnreadable: // what a listing shows is about the whole target
 		return f.Object != "" && f.Object != UnneededLog
 	case CopyDamaged:
-		return f.BlocksDeletion
+		return f.Severity == Critical
 	case NotChecked:
 		return f.Object == Copies
 	case LogFull:

@@ -164,6 +164,8 @@ func pageFor(code Code, platform mq.Platform) string {
 		page = everywhere("guides/stores.md#if-a-store-cannot-be-read")
 	case StoreUnusable, StoreSameFilesystem:
 		page = everywhere("guides/policies.md#stores")
+	case CopyOffline:
+		page = everywhere("guides/stores.md#if-copies-are-offline")
 	case CopyDamaged:
 		page = everywhere("guides/stores.md#if-copies-are-lost-or-damaged")
 	case CopyIgnored, CopyMarked:

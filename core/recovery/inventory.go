@@ -184,6 +184,7 @@ type Copy struct {
 	SHA256      string    `json:"sha256,omitzero"`
 	Incarnation string    `json:"incarnation,omitzero"` // Inventory.Incarnation when the segment was copied; empty if unknown
 	Verified    bool      `json:"verified,omitzero"`    // read back and compared; unverified copies are ignored
+	Offline     bool      `json:"offline,omitzero"`     // it must be retrieved, as from Glacier, before it can be read
 }
 
 // Match says whether two incarnations are of the same log, or of the same queue manager.
@@ -266,6 +267,8 @@ type RetentionRule struct {
 	LacksWindow bool `json:"lacks_window,omitzero"`
 	// HasStore is set if the task has a window, and a store to which it can copy that log.
 	HasStore bool `json:"has_store,omitzero"`
+	// Store names the store to which the task copies segments. If it is empty, that may be any store.
+	Store string `json:"store,omitzero"`
 	// DeletesUnlisted is set if the task may delete segments in the state [Unlisted].
 	DeletesUnlisted bool `json:"deletes_unlisted,omitzero"`
 }

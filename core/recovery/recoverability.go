@@ -90,6 +90,7 @@ func (d *decider) recoveryFrom(from int) Recovery {
 			}
 			r.Total++
 			d.countSegment(i, &r)
+			unchecked = unchecked || !s.State.Readable() && d.copies[s.ID].Offline // only a retrieval can show
 		}
 	}
 	switch {

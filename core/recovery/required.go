@@ -243,6 +243,9 @@ func (d *decider) absentVerdict(i int) Verdict {
 		return Verdict{Keep, "absent", "not on the system; the same entries are in " + other.String()}
 	}
 	if c, ok := d.copies[d.Segments[i].ID]; ok {
+		if c.Offline {
+			return Verdict{Archived, "in-store", "offline in store " + c.Store + "; retrieve it, and then restore it before a recovery that needs it"}
+		}
 		return Verdict{Archived, "in-store", "in store " + c.Store + "; restore it before a recovery that needs it"}
 	}
 	if d.copiesUnknown {

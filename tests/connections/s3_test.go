@@ -2,6 +2,7 @@ package connections
 
 import (
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -29,10 +30,13 @@ func TestS3Store(t *testing.T) {
 	params := harness.ScriptParams(t)
 	params.Dir = "testdata/s3"
 	params.Cmds["s3"] = cmdS3
+	gateway := server.StartGateway(t)
+	params.Cmds["gateway"] = gatewayCommand(gateway)
 	params.Cmds["locked"] = lockedCommand(t, server)
 	commonSetup := params.Setup
 	params.Setup = func(env *testscript.Env) error {
 		env.Setenv("ENDPOINT", server.Endpoint)
+		env.Setenv("GATEWAY", gateway.Endpoint)
 		env.Setenv("BUCKET_DIR", server.Dir)
 		env.Setenv("ACCESS_KEY", s3test.AccessKey)
 		env.Setenv("SECRET_KEY", s3test.SecretKey)
@@ -46,6 +50,18 @@ func TestS3Store(t *testing.T) {
 		return commonSetup(env)
 	}
 	harness.RunScriptsWith(t, params)
+}
+
+// gatewayCommand returns the script command that sets the rules of $GATEWAY. "gateway CLASS PATTERN
+// [readable]" moves the matching objects to a storage class, and "gateway ceph" refuses quoted ETags.
+func gatewayCommand(gateway *s3test.Gateway) func(*testscript.TestScript, bool, []string) {
+	return func(_ *testscript.TestScript, _ bool, args []string) {
+		if args[0] == "ceph" {
+			gateway.SetRules(s3test.Rules{RefusesQuotedETag: true})
+			return
+		}
+		gateway.SetRules(s3test.Rules{Class: args[0], Moved: regexp.MustCompile(args[1]), IsReadable: len(args) > 2})
+	}
 }
 
 // lockedCommand creates the bucket "locked", and returns its script command. "locked remember"

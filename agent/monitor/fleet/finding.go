@@ -1,6 +1,7 @@
 package fleet
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -65,9 +66,16 @@ func (s *Status) addUnlessReported(findings []finding.Finding) {
 	}
 }
 
-// AnyBlocksDeletion reports whether f or a related finding blocks deletion.
-func (f Finding) AnyBlocksDeletion() bool {
-	return slices.ContainsFunc(Ungroup(f), func(f Finding) bool { return f.BlocksDeletion })
+// MostBlocked returns the most that f or a related finding blocks; see [finding.Finding.Blocked].
+func (f Finding) MostBlocked() string {
+	most := ""
+	for _, related := range Ungroup(f) {
+		if related.BlocksAllLog() {
+			return related.Blocked()
+		}
+		most = cmp.Or(most, related.Blocked())
+	}
+	return most
 }
 
 // Tasks lists the tasks that have reported f itself.

@@ -68,8 +68,8 @@ type Config struct {
 	StateDisk func() disk.Disk
 	// Stores returns the stores of the configuration.
 	Stores func(context.Context) []monitor.Store
-	// UnknownNames returns the findings about the names in Policies that match no target.
-	UnknownNames func(context.Context) []finding.Finding
+	// SetupFindings returns the mistakes of the installation, such as names in Policies that match no target.
+	SetupFindings func(context.Context) []finding.Finding
 	// Clocks returns the present time of each simulated target, by which its evidence ages.
 	Clocks func() map[string]time.Time
 }
@@ -103,18 +103,18 @@ type Fleet struct {
 	leases        map[[2]string]ledger.ExpiredLease // by target and task
 	watches       map[string]record.Watch           // by target
 
-	givenUpSince map[string]time.Time     // likewise; see [ledger.Ledger.GivenUpSince]
-	backupNotes  map[string][]ledger.Note // likewise
-	agentRules   map[string][]agentRules  // likewise
-	tasks        []expectedTask
-	stores       []monitor.Store
-	unknownNames []finding.Finding
-	stateDisk    disk.Disk            // at the last status
-	clocks       map[string]time.Time // see Config.Clocks
-	surveyed     time.Time            // when tasks, stores and clocks were read
-	targets      []*Target
-	excluded     []string  // see Status.Excluded
-	evaluated    time.Time // when targets was derived; zero if it is out of date
+	givenUpSince  map[string]time.Time     // likewise; see [ledger.Ledger.GivenUpSince]
+	backupNotes   map[string][]ledger.Note // likewise
+	agentRules    map[string][]agentRules  // likewise
+	tasks         []expectedTask
+	stores        []monitor.Store
+	setupFindings []finding.Finding
+	stateDisk     disk.Disk            // at the last status
+	clocks        map[string]time.Time // see Config.Clocks
+	surveyed      time.Time            // when tasks, stores and clocks were read
+	targets       []*Target
+	excluded      []string  // see Status.Excluded
+	evaluated     time.Time // when targets was derived; zero if it is out of date
 }
 
 // New returns a Fleet. l is nil if there is no ledger yet.
@@ -175,7 +175,7 @@ func (f *Fleet) Status(ctx context.Context) Status {
 		f.stateDisk = f.config.StateDisk().After(f.stateDisk)
 		s.addStateDisk(f.stateDisk, f.watches)
 	}
-	s.addUnlessReported(f.unknownNames)
+	s.addUnlessReported(f.setupFindings)
 	s.Add(append(f.agentFindings(time.Now()), f.siteFindings(time.Now())...)...)
 	return s
 }
@@ -187,8 +187,8 @@ func (f *Fleet) survey(ctx context.Context) {
 	if f.config.Stores != nil {
 		f.stores = f.config.Stores(ctx)
 	}
-	if f.config.UnknownNames != nil {
-		f.unknownNames = f.config.UnknownNames(ctx)
+	if f.config.SetupFindings != nil {
+		f.setupFindings = f.config.SetupFindings(ctx)
 	}
 	if f.config.Clocks != nil {
 		f.clocks = f.config.Clocks()

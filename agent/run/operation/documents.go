@@ -139,8 +139,8 @@ func (e Env) alternatesWithOtherLedger(ctx context.Context, documents *store.Doc
 	return slices.Equal(isOwn, []bool{false, true, false, true})
 }
 
-// ReadDocument returns the newest version as a tar file, or nothing if there is none. It
-// writes nothing.
+// ReadDocument returns the newest version as a tar file, or nothing if there is none or it is
+// offline. It writes nothing.
 func (e Env) ReadDocument(ctx context.Context, target mq.Querier, d Document) ([]byte, error) {
 	documents, err := e.documents(ctx, d)
 	if err != nil {
@@ -161,6 +161,9 @@ func (e Env) readNewest(ctx context.Context, documents *store.Documents, d Docum
 	newest := versions[len(versions)-1]
 	if newest.Problem != nil {
 		return nil, fmt.Errorf("%s: %w", newest.Manifest.Document, newest.Problem)
+	}
+	if newest.Copy.Offline { // nothing is lost, and a new version can be read at once
+		return nil, nil
 	}
 	return documents.Read(ctx, newest.Copy)
 }

@@ -72,7 +72,7 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 	}
 	for _, copies := range found {
 		slices.SortFunc(copies, func(a, b recovery.Copy) int {
-			return cmp.Or(cmp.Compare(rank(stores[a.Store]), rank(stores[b.Store])), strings.Compare(a.Store, b.Store))
+			return cmp.Or(cmp.Compare(rank(a, stores[a.Store]), rank(b, stores[b.Store])), strings.Compare(a.Store, b.Store))
 		})
 		opened, errOpened := mq.ParseTimestamp(copies[0].Opened)
 		closed, errClosed := mq.ParseTimestamp(copies[0].Closed)
@@ -83,8 +83,11 @@ func listStored(ctx context.Context, stores map[string]store.Store, onlyStore, q
 	return all, storeErr
 }
 
-// rank is lower for a store whose copies cannot be forged.
-func rank(s store.Store) int {
+// rank is lower for a copy that can be read, and then for one that cannot be forged.
+func rank(c recovery.Copy, s store.Store) int {
+	if c.Offline {
+		return 2
+	}
 	if catalog, ok := s.(store.Catalog); ok && catalog.HasKey() {
 		return 0
 	}

@@ -13,10 +13,10 @@ import (
 	"io"
 	"io/fs"
 	"iter"
-	"net"
 	"net/http"
 	"net/url"
 	"strings"
+	"sync"
 
 	"github.com/minio/minio-go/v7"
 
@@ -28,6 +28,9 @@ import (
 type bucket struct {
 	client *minio.Core
 	config Config // Prefix is empty or ends with a slash
+
+	mu      sync.Mutex
+	support conditionSupport
 }
 
 func (b *bucket) Location() string {
@@ -35,20 +38,28 @@ func (b *bucket) Location() string {
 }
 
 func (b *bucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+	ctx, cancel := withRetryLimit(ctx)
 	body, info, _, err := b.client.GetObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.GetObjectOptions{})
 	if err != nil {
+		defer cancel()
 		return nil, 0, b.explain(ctx, err)
 	}
 	if reply, ok := body.(*replyBody); ok {
 		body = reply.ReadCloser // package store knows how large an object may be
 	}
-	return download{body, func(err error) error { return b.explain(ctx, err) }}, info.Size, nil
+	return download{body, func(err error) error { return b.explain(ctx, err) }, cancel}, info.Size, nil
 }
 
 // download is the body of a response.
 type download struct {
 	io.ReadCloser
 	explain func(error) error
+	cancel  context.CancelFunc
+}
+
+func (d download) Close() error {
+	defer d.cancel()
+	return d.ReadCloser.Close()
 }
 
 func (d download) Read(p []byte) (int, error) {
@@ -60,47 +71,35 @@ func (d download) Read(p []byte) (int, error) {
 }
 
 func (b *bucket) List(ctx context.Context, prefix, after string) iter.Seq2[store.Object, error] {
-	opts := minio.ListObjectsOptions{Prefix: b.config.Prefix + prefix}
+	opts := minio.ListObjectsOptions{Prefix: b.config.Prefix + prefix, MaxKeys: pageSize}
 	if after != "" {
 		opts.StartAfter = opts.Prefix + after
 	}
 	return func(yield func(store.Object, error) bool) {
+		ctx, cancel := withRetryLimit(ctx)
+		defer cancel()
 		for info := range b.client.ListObjectsIter(countPages(ctx), b.config.Bucket, opts) {
 			if info.Err != nil {
 				yield(store.Object{}, b.explain(ctx, info.Err))
 				return
 			}
-			if !yield(store.Object{Key: strings.TrimPrefix(info.Key, b.config.Prefix), Size: info.Size, Version: info.ETag}, nil) {
+			object := store.Object{
+				Key: strings.TrimPrefix(info.Key, b.config.Prefix), Size: info.Size, Version: info.ETag,
+				MayBeOffline: info.StorageClass == "GLACIER" || info.StorageClass == "DEEP_ARCHIVE", // GLACIER_IR can be read at once
+			}
+			if !yield(object, nil) {
 				return
 			}
 		}
 		if err := ctx.Err(); err != nil { // ListObjectsIter may then end early without an error
-			yield(store.Object{}, err)
+			yield(store.Object{}, b.explain(ctx, err))
 		}
 	}
 }
 
-func (b *bucket) PutIf(ctx context.Context, key, version string, data []byte) error {
-	var opts minio.PutObjectOptions
-	if version == "" {
-		opts.SetMatchETagExcept("*")
-	} else {
-		opts.SetMatchETag(version)
-	}
-	err := b.put(ctx, b.config.Prefix+key, data, opts)
-	switch response := minio.ToErrorResponse(err); {
-	case response.StatusCode == http.StatusNotImplemented: // only the ledger's lease excludes other writers
-		err = b.put(ctx, b.config.Prefix+key, data, minio.PutObjectOptions{})
-	case response.StatusCode == http.StatusPreconditionFailed, response.Code == "ConditionalRequestConflict", response.Code == minio.NoSuchKey:
-		return fmt.Errorf("%s has changed: %w", key, store.ErrBusy)
-	}
-	return b.explain(ctx, err)
-}
-
-func (b *bucket) put(ctx context.Context, fullKey string, data []byte, opts minio.PutObjectOptions) error {
-	opts.DisableContentSha256 = true // disables the aws-chunked encoding, which some servers mishandle
+func (b *bucket) put(ctx context.Context, fullKey string, data []byte, c condition) error {
 	md5Sum, sha256Sum := checksums(data)
-	_, err := b.client.PutObject(ctx, b.config.Bucket, fullKey, bytes.NewReader(data), int64(len(data)), md5Sum, sha256Sum, opts)
+	_, err := b.client.PutObject(ctx, b.config.Bucket, fullKey, bytes.NewReader(data), int64(len(data)), md5Sum, sha256Sum, b.writeOptions(c))
 	return err
 }
 
@@ -112,13 +111,17 @@ func checksums(data []byte) (md5Base64, sha256Hex string) {
 }
 
 func (b *bucket) Delete(ctx context.Context, key string) error {
+	ctx, cancel := withRetryLimit(ctx)
+	defer cancel()
 	return b.explain(ctx, b.client.RemoveObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.RemoveObjectOptions{}))
 }
 
 func (b *bucket) Versioning(ctx context.Context) store.Versioning {
+	ctx, cancel := withRetryLimit(ctx)
+	defer cancel()
 	config, err := b.client.GetBucketVersioning(ctx, b.config.Bucket)
 	switch {
-	case minio.ToErrorResponse(err).StatusCode == http.StatusNotImplemented:
+	case hasStatus(err, http.StatusNotImplemented):
 		return store.Unversioned
 	case err != nil:
 		return store.VersioningUnknown
@@ -138,6 +141,8 @@ const (
 )
 
 func (b *bucket) Upload(ctx context.Context, key, stalePrefix string, size int64, write func(io.Writer) error) error {
+	ctx, cancel := withRetryLimit(ctx)
+	defer cancel()
 	u := &upload{
 		bucket: b, ctx: ctx, key: b.config.Prefix + key, stalePrefix: b.config.Prefix + stalePrefix,
 		part: make([]byte, 0, max(minPartSize, size/maxParts)),
@@ -147,10 +152,17 @@ func (b *bucket) Upload(ctx context.Context, key, stalePrefix string, size int64
 		err = b.explain(ctx, u.finish())
 	}
 	if err != nil && u.id != "" {
-		// If this fails too, the next upload of the segment calls abortStale.
-		_ = b.client.AbortMultipartUpload(context.WithoutCancel(ctx), b.config.Bucket, u.key, u.id)
+		u.abort(context.WithoutCancel(ctx), u.key, u.id) // if this fails too, the next upload of the segment calls abortStale
 	}
 	return err
+}
+
+// abort discards the parts of a multipart upload. They only take up space, so an error must not
+// prevent archiving.
+func (b *bucket) abort(ctx context.Context, fullKey, id string) {
+	ctx, cancel := withRetryLimit(ctx)
+	defer cancel()
+	_ = b.client.AbortMultipartUpload(ctx, b.config.Bucket, fullKey, id)
 }
 
 // upload writes one object, with a multipart upload if it is larger than one part.
@@ -180,13 +192,13 @@ func (u *upload) Write(p []byte) (int, error) {
 func (u *upload) sendPart() error {
 	if u.id == "" {
 		u.abortStale()
-		id, err := u.client.NewMultipartUpload(u.ctx, u.config.Bucket, u.key, minio.PutObjectOptions{})
+		id, err := u.client.NewMultipartUpload(u.ctx, u.config.Bucket, u.key, u.writeOptions(condition{}))
 		if err != nil {
 			return err
 		}
 		u.id = id
 	}
-	opts := minio.PutObjectPartOptions{DisableContentSha256: true} // as in put
+	opts := minio.PutObjectPartOptions{DisableContentSha256: true} // as in writeOptions
 	opts.Md5Base64, opts.Sha256Hex = checksums(u.part)
 	number := len(u.sent) + 1
 	part, err := u.client.PutObjectPart(u.ctx, u.config.Bucket, u.key, u.id, number, bytes.NewReader(u.part), int64(len(u.part)), opts)
@@ -198,20 +210,21 @@ func (u *upload) sendPart() error {
 	return nil
 }
 
-// abortStale aborts the uploads that earlier attempts left unfinished. They only take up
-// space, so an error must not prevent archiving.
+// abortStale aborts the uploads that earlier attempts left unfinished.
 func (u *upload) abortStale() {
-	stale, _ := u.client.ListMultipartUploads(u.ctx, u.config.Bucket, u.stalePrefix, "", "", "", 0)
+	ctx, cancel := withRetryLimit(u.ctx)
+	defer cancel()
+	stale, _ := u.client.ListMultipartUploads(ctx, u.config.Bucket, u.stalePrefix, "", "", "", 0)
 	for _, other := range stale.Uploads {
 		if strings.HasPrefix(other.Key, u.stalePrefix) {
-			_ = u.client.AbortMultipartUpload(u.ctx, u.config.Bucket, other.Key, other.UploadID)
+			u.abort(u.ctx, other.Key, other.UploadID)
 		}
 	}
 }
 
 func (u *upload) finish() error {
 	if u.id == "" {
-		return u.put(u.ctx, u.key, u.part, minio.PutObjectOptions{})
+		return u.put(u.ctx, u.key, u.part, condition{})
 	}
 	if err := u.sendPart(); err != nil {
 		return err
@@ -226,7 +239,9 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	if err == nil || errors.Is(err, errNoCredentials) {
 		return err
 	}
-	if ctx.Err() != nil {
+	if gaveUp, ok := errors.AsType[gaveUpError](context.Cause(ctx)); ok {
+		err = gaveUp.last
+	} else if ctx.Err() != nil {
 		return ctx.Err()
 	}
 	if response := minio.ToErrorResponse(err); response.Code != "" {
@@ -240,7 +255,7 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	advice := `if the server is running, check "endpoint"`
 	if errors.As(err, new(*tls.CertificateVerificationError)) {
 		advice = `check "endpoint" and "ca_file"`
-	} else if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() {
+	} else if isTimeout(err) {
 		return stall.Timeout(fmt.Errorf(`request to %s failed: no progress for %s; if the server is running, check "endpoint" and "timeout" in the store block`, b.config.Endpoint, b.config.Timeout))
 	}
 	return fmt.Errorf("request to %s failed: %.200s; %s in the store block", b.config.Endpoint, cause, advice)
@@ -249,17 +264,29 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 // explainResponse omits the server's message, which may quote the access key.
 func (b *bucket) explainResponse(response minio.ErrorResponse) error {
 	advice := `check the server and "endpoint"`
+	if strings.HasPrefix(response.Code, "KMS.") { // such as KMS.NotFoundException and KMS.DisabledException
+		advice = `check that the KMS key exists and is enabled, and check "kms_key"`
+	}
 	switch response.Code {
 	case minio.NoSuchKey:
 		return fs.ErrNotExist
+	case "InvalidObjectState":
+		return fmt.Errorf("%s responded %s: %w", b.Location(), response.Code, store.ErrOffline)
+	case minio.NotImplemented:
+		if b.config.KMSKey != "" {
+			advice = `the server may lack SSE-KMS; check "kms_key"`
+		}
 	case minio.NoSuchBucket:
 		advice = `create the bucket, or correct "bucket" or "endpoint"`
 	case "InvalidAccessKeyId", "XAdminUserNotFound": // the second is from versitygw
 		advice = `check "access_key"`
 	case "SignatureDoesNotMatch":
 		advice = `check "secret_key"`
-	case minio.AccessDenied, "ExpiredToken", "InvalidToken":
-		advice = `check the permissions of "access_key" or the AWS role for "bucket" and "prefix"`
+	case minio.AccessDenied:
+		return fmt.Errorf(`%s responded %s; check the permissions of "access_key" or the AWS role for "bucket" and "prefix" in the store block; `+
+			`a bucket with SSE-KMS also needs kms:GenerateDataKey, kms:Decrypt and perhaps "kms_key"`, b.Location(), response.Code)
+	case "ExpiredToken", "InvalidToken":
+		advice = `renew AWS_SESSION_TOKEN or the AWS credentials file, or set "access_key" and "secret_key"`
 	case minio.AuthorizationHeaderMalformed, minio.InvalidRegion, "PermanentRedirect":
 		advice = `check "region" and "endpoint"`
 	case "RequestTimeTooSkewed":

@@ -11,8 +11,9 @@ import (
 	"github.com/mqhk/mqhk/agent/internal/stall"
 )
 
-// Limits on what a server sends. A page of a listing has 1,000 objects.
+// Limits on what a server sends.
 const (
+	pageSize       = 1000 // objects; some servers send ten times as many unless they are asked
 	maxHeaderBytes = 64 << 10
 	maxReplyBytes  = 2 << 20 // of a body other than an object
 	maxReplyTags   = 40_000  // the client decodes an empty XML element to a large struct

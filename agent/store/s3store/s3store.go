@@ -12,13 +12,11 @@ import (
 	"net"
 	"net/http"
 	"net/url"
-	"os"
 	"strings"
-	"sync/atomic"
 	"time"
+	"unicode"
 
 	"github.com/minio/minio-go/v7"
-	"github.com/minio/minio-go/v7/pkg/credentials"
 	"github.com/minio/minio-go/v7/pkg/s3utils"
 
 	"github.com/mqhk/mqhk/agent/internal/tlsconfig"
@@ -36,23 +34,22 @@ type Config struct {
 	// AccessKey and SecretKey are the credentials. If both are empty, the credentials come
 	// from the AWS environment variables, the AWS credentials file or the instance role.
 	AccessKey, SecretKey string
-	CAFile               string        // PEM certificates that replace those of the system
-	Timeout              time.Duration // longest time without progress; zero means DefaultTimeout
+	CAFile               string // PEM certificates that replace those of the system
+	KMSKey               string // ID, ARN or alias of the key for SSE-KMS; may be empty
+	// Timeout is the longest time without progress. Failed requests are repeated for half of that
+	// time. Zero means DefaultTimeout.
+	Timeout time.Duration
+
+	patience time.Duration // replaces that half in tests
 }
 
 // DefaultTimeout is the default time after which a stalled connection fails.
 const DefaultTimeout = 20 * time.Second
 
-const (
-	maxAttempts    = 3                // per request
-	outageDuration = 30 * time.Second // see outageTransport
-	roleTimeout    = 5 * time.Second  // for the instance metadata service, which most machines lack
-)
-
 // Store is a store in a bucket.
 type Store struct {
 	*store.Repository
-	bucket store.Bucket
+	bucket *bucket
 }
 
 var _ store.Remote = (*Store)(nil)
@@ -60,7 +57,7 @@ var _ store.Remote = (*Store)(nil)
 // New returns a store in the bucket that config describes, with the other settings of
 // repository. It does not connect to the server.
 func New(config Config, repository store.Config) (*Store, error) {
-	bucket, err := NewBucket(config)
+	bucket, err := newBucket(config)
 	if err != nil {
 		return nil, fmt.Errorf("store %s: %w", repository.Name, err)
 	}
@@ -84,7 +81,9 @@ func (s *Store) Ping(ctx context.Context) error {
 }
 
 // NewBucket validates config and returns a client. It does not connect to the server.
-func NewBucket(config Config) (store.Bucket, error) {
+func NewBucket(config Config) (store.Bucket, error) { return newBucket(config) }
+
+func newBucket(config Config) (*bucket, error) {
 	config.Timeout = cmp.Or(config.Timeout, DefaultTimeout)
 	config.Prefix = strings.Trim(config.Prefix, "/")
 	endpoint, err := url.Parse(config.Endpoint)
@@ -101,45 +100,28 @@ func NewBucket(config Config) (store.Bucket, error) {
 		return nil, fmt.Errorf(`"prefix" %q must not have an empty element, "." or ".."`, config.Prefix)
 	case (config.AccessKey == "") != (config.SecretKey == ""):
 		return nil, errors.New(`set both "access_key" and "secret_key", or neither to use the AWS environment or instance role`)
+	case strings.ContainsFunc(config.KMSKey, func(r rune) bool { return r <= ' ' || r >= unicode.MaxASCII }):
+		return nil, fmt.Errorf(`"kms_key" %q is not the ID, ARN or alias of a key; it has a space or a special character`, config.KMSKey)
 	}
 	transport, err := newTransport(config)
 	if err != nil {
 		return nil, err
 	}
 	client, err := minio.NewCore(endpoint.Host, &minio.Options{
-		Creds: newCredentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, Transport: &outageTransport{next: limitTransport{transport, config.Timeout}},
-		MaxRetries: maxAttempts,
+		Creds: newCredentials(config), Secure: endpoint.Scheme == "https", Region: config.Region, MaxRetries: maxAttempts,
+		Transport: &retryTransport{next: limitTransport{transport, config.Timeout}, patience: cmp.Or(config.patience, config.Timeout/2)},
 	})
 	if err != nil {
 		return nil, fmt.Errorf(`"endpoint" is invalid: %w`, err)
 	}
+	// By default, the client replaces Amazon's names by dual-stack names, which the private DNS of
+	// a VPC endpoint and most allow lists lack.
+	client.SetS3EnableDualstack(strings.Contains(endpoint.Host, "dualstack."))
 	if config.Prefix != "" {
 		config.Prefix += "/"
 	}
 	config.Endpoint = strings.TrimSuffix(config.Endpoint, "/")
 	return &bucket{client: client, config: config}, nil
-}
-
-func newCredentials(config Config) *credentials.Credentials {
-	if config.AccessKey != "" {
-		return credentials.NewStaticV4(config.AccessKey, config.SecretKey, "")
-	}
-	return credentials.New(&requiredChain{credentials.Chain{Providers: []credentials.Provider{
-		&credentials.EnvAWS{}, &credentials.FileAWSCredentials{}, &credentials.IAM{Client: &http.Client{Timeout: roleTimeout}},
-	}}})
-}
-
-var errNoCredentials = errors.New(`no credentials: set "access_key" and "secret_key" in the store block, or AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY`)
-
-// requiredChain fails where a [credentials.Chain] falls back to anonymous access.
-type requiredChain struct{ credentials.Chain }
-
-func (c *requiredChain) RetrieveWithCredContext(cc *credentials.CredContext) (credentials.Value, error) {
-	value, err := c.Chain.RetrieveWithCredContext(cc)
-	if err == nil && value.SignerType.IsAnonymous() {
-		err = errNoCredentials
-	}
-	return value, err
 }
 
 // newTransport returns an HTTP/1.1 transport whose connections time out when they stall.
@@ -161,27 +143,6 @@ func newTransport(config Config) (*http.Transport, error) {
 			return timeoutConn{conn, config.Timeout}, nil
 		},
 	}, nil
-}
-
-// outageTransport fails all requests for outageDuration after a GET has timed out without a
-// response. A run lists the bucket several times, and would wait for each attempt.
-type outageTransport struct {
-	next  http.RoundTripper
-	until atomic.Pointer[time.Time]
-}
-
-func (t *outageTransport) RoundTrip(request *http.Request) (*http.Response, error) {
-	if until := t.until.Load(); until != nil && time.Now().Before(*until) {
-		if request.Body != nil {
-			_ = request.Body.Close() // required of a RoundTripper
-		}
-		return nil, os.ErrDeadlineExceeded
-	}
-	response, err := t.next.RoundTrip(request)
-	if netErr, ok := errors.AsType[net.Error](err); ok && netErr.Timeout() && request.Method == http.MethodGet && request.Context().Err() == nil {
-		t.until.Store(new(time.Now().Add(outageDuration)))
-	}
-	return response, err
 }
 
 // timeoutConn fails if no data moves in either direction. A write also extends the read

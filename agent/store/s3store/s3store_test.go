@@ -31,7 +31,7 @@ import (
 // TestS3Conformance in package store runs the tests that all stores have in common.
 
 func configOf(server *s3test.Server) Config {
-	return Config{Endpoint: server.Endpoint, AllowHTTP: true, Bucket: s3test.Bucket, AccessKey: s3test.AccessKey, SecretKey: s3test.SecretKey}
+	return Config{Endpoint: server.Endpoint, AllowHTTP: true, Bucket: s3test.Bucket, AccessKey: s3test.AccessKey, SecretKey: s3test.SecretKey, patience: time.Second / 2}
 }
 
 // newStore returns a store that shares no state with any other, like one on another host.
@@ -115,7 +115,7 @@ func objects(t *testing.T, server *s3test.Server) (names []string) {
 
 func unfinishedUploads(t *testing.T, s *Store) int {
 	t.Helper()
-	result, err := s.bucket.(*bucket).client.ListMultipartUploads(t.Context(), s3test.Bucket, "", "", "", "", 0)
+	result, err := s.bucket.client.ListMultipartUploads(t.Context(), s3test.Bucket, "", "", "", "", 0)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -317,6 +317,7 @@ func TestWrongSettings(t *testing.T) {
 		{func(c *Config) { c.AllowHTTP = false }, "allow_http"},
 		{func(c *Config) { c.Bucket = "a/b" }, `"bucket"`},
 		{func(c *Config) { c.Bucket = "other" }, `correct "bucket"`},
+		{func(c *Config) { c.KMSKey = "alias/a b" }, `"kms_key"`},
 		{func(c *Config) { c.Prefix = "a/../b" }, `"prefix"`},
 		{func(c *Config) { c.Region = "eu-west-1" }, `check "region"`},
 		{func(c *Config) { c.AccessKey += "X" }, `check "access_key"`},

@@ -78,7 +78,7 @@ func newArchiveIndex(copies []recovery.Copy, include func(recovery.SegmentID) bo
 			known[key] = archived
 			index.all = append(index.all, archived)
 		}
-		if c.Verified && !archived.verified {
+		if c.Verified && (!archived.verified || archived.copy.Offline && !c.Offline) {
 			archived.copy = c
 			archived.verified = true
 		}

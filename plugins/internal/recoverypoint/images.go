@@ -335,7 +335,8 @@ func (p Planner) obstacle() string {
 		isHarmless := f.Code == finding.RestoreRequired || f.Code == finding.StoreUnreadable && !p.reliesOnCopies()
 		isAboutDamage := f.Code == finding.SegmentUnreadable || f.Code == finding.RecoveryFailed
 		isHarmless = isHarmless || isAboutDamage && p.imagesEndNeedForDamaged("")
-		if f.BlocksDeletion && !isHarmless || slices.Contains(p.ImagesFailWith, f.Code) {
+		isUnsafe := f.BlocksDeletion && !isHarmless || f.Code == finding.CopyOffline && p.reliesOnCopies()
+		if isUnsafe || slices.Contains(p.ImagesFailWith, f.Code) {
 			return fmt.Sprintf("resolve %s first (%s)", f.Code, f.Message)
 		}
 	}

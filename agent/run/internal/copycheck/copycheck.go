@@ -196,7 +196,7 @@ func selectNeeded(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 	}
 	var needed []store.Entry
 	for _, entry := range copies {
-		if entry.Problem == nil && snap.NeedOf(entry.Copy).Required {
+		if entry.Problem == nil && !entry.Copy.Offline && snap.NeedOf(entry.Copy).Required { // the plan reports one that is offline
 			needed = append(needed, entry)
 		}
 	}
@@ -341,9 +341,10 @@ func (c Checker) readCopies(ctx context.Context, due []store.Entry, read func(st
 		damaged := slices.IndexFunc(errs, func(err error) bool { return errors.Is(err, store.ErrDamaged) })
 		f := finding.ForTarget(target.Name, finding.StoreUnreadable, "%s could not be verified: %v", humanize.Count(len(errs), "needed copy"), errs[max(damaged, 0)])
 		if damaged >= 0 {
-			f = finding.New(finding.CopyDamaged, "%s", f.Message).Blocking()
+			f = finding.New(finding.CopyDamaged, "%s", f.Message)
 		}
-		findings = append(findings, f.About(name))
+		// Copies are read after the deletions. If a lost copy blocks the next run, segment-missing says so.
+		findings = append(findings, f.NonBlocking().WithSeverity(finding.Critical).About(name))
 	}
 	return findings
 }

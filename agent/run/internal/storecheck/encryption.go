@@ -1,6 +1,7 @@
 package storecheck
 
 import (
+	"errors"
 	"path/filepath"
 
 	"github.com/mqhk/mqhk/agent/store"
@@ -8,15 +9,23 @@ import (
 	"github.com/mqhk/mqhk/internal/shell"
 )
 
-// LacksEncryption reports whether the named store refuses new copies with [store.ErrUnencrypted].
-func (c Checker) LacksEncryption(name string) bool {
-	catalog, ok := c.Backends[name].(store.Catalog)
-	return ok && catalog.CheckEncryption() != nil
+// LacksEncryption reports whether the named store refuses new copies, because it cannot encrypt them.
+func (c Checker) LacksEncryption(name string) bool { return c.checkEncryption(name) != nil }
+
+func (c Checker) checkEncryption(name string) error {
+	if catalog, ok := c.Backends[name].(store.Catalog); ok {
+		return catalog.CheckEncryption()
+	}
+	return nil
 }
 
 // EncryptionFinding returns the finding for a store that lacks encryption. All tasks report it in the same
 // words, so that it is one problem.
 func (c Checker) EncryptionFinding(name string) finding.Finding {
+	if mixed, ok := errors.AsType[store.MixedKeysError](c.checkEncryption(name)); ok {
+		f := finding.ForTarget(c.Task.Target.Name, finding.StoreUnusable, "store %s takes no new copies, because %s", name, mixed.Cause())
+		return f.About(name).WithRemedy("%s", mixed.Remedy())
+	}
 	file := c.Stores[name].File
 	if absolute, err := filepath.Abs(file); err == nil { // the commands must work in any directory
 		file = absolute

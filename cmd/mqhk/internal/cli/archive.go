@@ -137,9 +137,9 @@ func writeCopies(out *cliutil.Text, result storeadmin.CopyList, verbose bool) {
 	verified := 0
 	for _, copies := range ranges {
 		totalBytes += sizeOf(copies)
-		if c := copies[0]; c.Problem == "" {
+		if c := copies[0]; c.Problem == "" && !c.Offline {
 			verified += len(copies)
-		} else {
+		} else if c.Problem != "" {
 			out.Statusf(cliutil.Bad("NOT VERIFIED"), ": %s of %s in store %s: %s\n", plaintext.Escape(repeat.Range(copies, copyName)),
 				plaintext.Escape(c.QueueManager), plaintext.Escape(c.Store), plaintext.Escape(groupMessage(copies, func(c storeadmin.Copy) string { return c.Problem })))
 		}
@@ -197,6 +197,8 @@ func copyState(c storeadmin.Copy) cliutil.Status {
 	switch {
 	case c.Problem != "":
 		return cliutil.Bad("NOT VERIFIED")
+	case c.Offline:
+		return cliutil.Warning("offline")
 	case c.Unauthenticated:
 		return cliutil.Warning("verified; not adopted")
 	case !c.DeleteAfter.IsZero():
@@ -218,7 +220,7 @@ func writeDocuments(out *cliutil.Text, list storeadmin.CopyList, verbose bool) {
 	table.Row("STORE", "TARGET", "QMID", "DOCUMENT", "VERSIONS", "CREATED (UTC)", "SIZE", "STATE")
 	for _, versions := range repeat.Split(list.Documents, func(previous, c storeadmin.Copy) bool {
 		return !verbose && c.Store == previous.Store && c.Document.DocumentID == previous.Document.DocumentID &&
-			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem &&
+			c.Document.Version == previous.Document.Version+1 && c.Problem == previous.Problem && c.Offline == previous.Offline &&
 			c.Unauthenticated == previous.Unauthenticated && c.DeleteAfter.Equal(previous.DeleteAfter)
 	}) {
 		c := versions[len(versions)-1]

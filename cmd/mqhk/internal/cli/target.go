@@ -111,7 +111,7 @@ func (a *app) targetCheckCommand() *cobra.Command {
 	var user string
 	cmd := &cobra.Command{
 		Use:   "check [PATTERN]...",
-		Short: "Check access and authorities on each target (read-only)",
+		Short: "Check access and authorities on each target",
 		Long: `Check that each target provides the data and the authorities that its configured
 tasks need. A target without tasks is checked for everything. Only display
 commands are run. The commands that grant missing authorities are printed for an
@@ -120,6 +120,9 @@ administrator to run on the target's system.
 Each connection to another system is tested first, and has a line of its own. If
 it fails, the checks that depend on it are omitted. Over z/OSMF, the check submits
 jobs that only list data.
+
+In an S3 store that a task uses, the check writes a probe object, replaces it with
+a conditional write, reads it and deletes it. It changes nothing else.
 
 mqhk works without the optional items, but each plan then reports what it could
 not check.

@@ -1,0 +1,53 @@
+package recovery
+
+import (
+	"slices"
+	"testing"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/finding"
+)
+
+// Offline copies are compared with the same copies online. Whatever a decision then removes, in
+// the store's care or not, no recovery point may need it. Without a needed one, nothing changes.
+func TestOfflineCopies(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		online := drawInventory(t)
+		rule := drawRule(t)
+		rule.RecoveryWindow = 0
+		rule.MaxDeletes = 0
+		rule.MaxPercent = 0
+		rule.Store = rapid.SampledFrom([]string{"vault", "other"}).Draw(t, "store")
+		isNeeded := func(s Segment) bool {
+			return slices.ContainsFunc(online.Required, func(r RequiredRange) bool { return r.Kind != Hold && r.From <= s.To })
+		}
+		offline := online
+		offline.Copies = slices.Clone(online.Copies)
+		hasNeeded := false
+		hasCopy := map[SegmentID]bool{}
+		for i, c := range offline.Copies {
+			offline.Copies[i].Offline = oneIn(t, 2, "offline")
+			segment := online.Segments[slices.IndexFunc(online.Segments, func(s Segment) bool { return s.ID == c.Segment })]
+			hasNeeded = hasNeeded || c.Verified && offline.Copies[i].Offline && isNeeded(segment)
+			hasCopy[c.Segment] = c.Verified
+		}
+		before := Decide([]Inventory{online}, rule)
+		after := Decide([]Inventory{offline}, rule)
+		if !slices.ContainsFunc(before.Managers[0].Verdicts, func(v Verdict) bool { return v.Kind.Deletes() }) {
+			return // it may be blocked, and then cannot tell what is needed
+		}
+		if finding.Has(after.Findings, finding.CopyOffline) != hasNeeded {
+			t.Fatalf("a needed copy is offline: %t, but got %v", hasNeeded, after.Findings)
+		}
+		isBehind := false
+		for i, s := range online.Segments {
+			was, is := before.Managers[0].Verdicts[i], after.Managers[0].Verdicts[i]
+			mustStay := hasNeeded && isNeeded(s) && (rule.Store == "vault" || hasCopy[s.ID]) && was.Kind.Deletes()
+			isBehind = isBehind || mustStay && online.Ordered
+			if mustStay && is.Kind != Defer || !mustStay && !isBehind && is != was {
+				t.Fatalf("%s: got %v, and %v with all copies online", s.ID, is, was)
+			}
+		}
+	})
+}
