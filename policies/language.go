@@ -282,6 +282,8 @@ var language = []BlockType{{
 		{Name: "summary_at", Kind: schema.String, Default: defaultSummaryAt, Doc: "Time of the daily summary, as HH:MM."},
 		{Name: "timezone", Kind: schema.String, Default: "UTC", Doc: "Time zone of `summary_at` and of the times in messages, as Area/City."},
 		{Name: "url", Kind: schema.String, Doc: "Required for `webhook`: the URL that receives a POST request. It may be a secret. Redirects are not followed."},
+		{Name: "format", Kind: schema.String, OneOf: formatNames,
+			Doc: "For `webhook`: the body to send. `slack`, `mattermost`, `teams` and `google-chat` are for those chat services. `json` has all fields, for a program (default `json`)."},
 		{Name: "token", Kind: schema.String, Secret: true, Doc: "For `webhook`: a bearer token."},
 		{Name: "server", Kind: schema.String, Doc: "Required for `email`: the SMTP server, as HOST:PORT."},
 		{Name: "tls", Kind: schema.String, OneOf: []string{StartTLS, ImplicitTLS, NoTLS}, Default: StartTLS,

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 )
 
@@ -39,6 +40,20 @@ const (
 	NoTLS       = "none"
 )
 
+// Format is the form of the body that a webhook receives.
+type Format string
+
+// The formats of a webhook. All but FormatJSON are those of chat services.
+const (
+	FormatJSON       Format = "json"
+	FormatSlack      Format = "slack"
+	FormatMattermost Format = "mattermost"
+	FormatTeams      Format = "teams"
+	FormatGoogleChat Format = "google-chat"
+)
+
+var formatNames = []string{string(FormatJSON), string(FormatSlack), string(FormatMattermost), string(FormatTeams), string(FormatGoogleChat)}
+
 const defaultSummaryAt = "07:00"
 
 // Channel is a notify block: a destination for notifications, and the events that are
@@ -55,8 +70,9 @@ type Channel struct {
 	Timezone      string        `hcl:"timezone"`
 	CAFile        string
 
-	URL   Secret `hcl:"url"` // webhook; URL.From is empty for a literal
-	Token Secret `hcl:"token"`
+	URL    Secret `hcl:"url"` // webhook; URL.From is empty for a literal
+	Token  Secret `hcl:"token"`
+	Format Format `hcl:"format"` // empty means FormatJSON, but that nobody has chosen it
 
 	Server   string   `hcl:"server"` // e-mail; host:port
 	TLS      string   `hcl:"tls"`
@@ -71,9 +87,27 @@ type Channel struct {
 	At Position
 }
 
+// MissingFormat returns the format of the chat service that the URL plainly belongs to, if the
+// block sets no format. Mattermost cannot be told from its URL, because each site has its own.
+func (c Channel) MissingFormat() Format {
+	u, err := url.Parse(c.URL.Reveal())
+	if err != nil || c.Format != "" {
+		return ""
+	}
+	switch host := strings.ToLower(u.Hostname()); {
+	case host == "hooks.slack.com" && strings.HasPrefix(u.Path, "/services/"):
+		return FormatSlack
+	case host == "chat.googleapis.com":
+		return FormatGoogleChat
+	case strings.HasSuffix(host, ".api.powerplatform.com") || strings.HasSuffix(host, ".logic.azure.com"):
+		return FormatTeams
+	}
+	return ""
+}
+
 // channelArguments lists the arguments that only some kinds of channel have.
 var channelArguments = map[string]struct{ required, optional []string }{
-	Webhook: {[]string{"url"}, []string{"token", "ca_file"}},
+	Webhook: {[]string{"url"}, []string{"format", "token", "ca_file"}},
 	Email:   {[]string{"server", "from", "to"}, []string{"tls", "username", "password", "ca_file"}},
 	Command: {[]string{"command"}, []string{"env"}},
 }
@@ -98,12 +132,7 @@ func (r *reader) readChannel(b *block) {
 	}
 	switch {
 	case c.Kind == Webhook && c.URL.reveal != nil:
-		// The error of url.Parse quotes the URL, which may be secret.
-		if u, err := url.Parse(c.URL.Reveal()); err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
-			r.diags.add(b.pos("url"), "invalid url", "it must have the form https://HOST/PATH or http://HOST/PATH")
-		} else if u.Scheme == "http" && b.has("token") && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
-			r.diags.warn(b.pos("url"), "token is sent unencrypted", "use an https URL")
-		}
+		r.checkWebhook(b, c)
 	case c.Kind == Email:
 		r.checkEmail(b)
 	case c.Kind == Command && b.valid("command") && (len(c.Command) == 0 || !filepath.IsAbs(c.Command[0])):
@@ -129,6 +158,19 @@ func (r *reader) readEvents(b *block, c *Channel) {
 		c.SummaryCron = fmt.Sprintf("%d %d * * *", clock.Minute(), clock.Hour())
 	case b.has("summary_at"):
 		r.diags.add(b.pos("summary_at"), "argument has no effect", `add "summary" to the list in "on"`)
+	}
+}
+
+func (r *reader) checkWebhook(b *block, c Channel) {
+	// The error of url.Parse quotes the URL, which may be secret.
+	if u, err := url.Parse(c.URL.Reveal()); err != nil || u.Hostname() == "" || u.Scheme != "http" && u.Scheme != "https" {
+		r.diags.add(b.pos("url"), "invalid url", "it must have the form https://HOST/PATH or http://HOST/PATH")
+	} else if u.Scheme == "http" && b.has("token") && u.Hostname() != "localhost" && !net.ParseIP(u.Hostname()).IsLoopback() {
+		r.diags.warn(b.pos("url"), "token is sent unencrypted", "use an https URL")
+	}
+	// Slack shows the text of the default format.
+	if format := c.MissingFormat(); format != "" && format != FormatSlack && !b.has("format") {
+		r.diags.warn(b.pos("url"), "chat service needs a format", `add format = %q, or format = "json" if the receiver reads mqhk's own fields`, format)
 	}
 }
 
