@@ -3,6 +3,8 @@ package notify
 import (
 	"cmp"
 	"context"
+	"errors"
+	"fmt"
 	"log/slog"
 	"maps"
 	"slices"
@@ -17,10 +19,6 @@ import (
 )
 
 const (
-	// firstRetry and maxRetry bound the delay after a failed delivery.
-	firstRetry, maxRetry = time.Second, 15 * time.Minute
-	// alarmAfter is the number of failed attempts after which the status shows them.
-	alarmAfter = 3
 	// The timeouts keep a database that hangs from preventing the notification about it.
 	ledgerTimeout = 4 * time.Second
 	readTimeout   = time.Minute // of the status or a summary
@@ -42,6 +40,7 @@ type channel struct {
 	holder   string // identifies this agent in the channel's lock
 	reloaded chan struct{}
 
+	retries    retries
 	sent       entries // kept in memory too, so that nothing is repeated while the ledger is down
 	unsaved    entries // the changes to sent that the ledger does not have yet
 	unreadable bool    // the last check could not read the ledger
@@ -54,34 +53,53 @@ type channel struct {
 
 // run sends messages until stopping is closed, and then makes one last attempt.
 func (c *channel) run(ctx context.Context, stopping <-chan struct{}) {
-	wait := checkInterval()
-	failures := 0
+	next := time.Now().Add(checkInterval())
 	for isLast := false; !isLast; {
 		select {
 		case <-stopping:
 			isLast = true
 		case <-c.reloaded:
-		case <-time.After(wait):
+		case <-time.After(time.Until(next)):
+		case <-c.retries.patienceEnds(next):
+			c.setAlarm(ctx, c.retries.last)
+			continue
 		}
-		wait = checkInterval()
 		configs := c.daemon.Config().Channels
 		i := slices.IndexFunc(configs, func(config policies.Channel) bool { return config.Name == c.name })
 		if i < 0 {
+			c.retries = retries{}
+			next = time.Now().Add(checkInterval())
 			continue
 		}
-		switch hasSent, err := c.check(ctx, configs[i], isLast); {
-		case err != nil:
-			wait = min(firstRetry<<min(failures, 10), maxRetry)
-			failures++
-			c.log.Error("notification not delivered", "attempts", failures, "err", err)
-			if failures >= alarmAfter || isLast {
-				c.setAlarm(ctx, err)
-			}
-		case hasSent:
-			wait = configs[i].GroupInterval
-			failures = 0
+		if c.retries.mustWait(configs[i]) {
+			continue // after a stop, the next start sends the message
 		}
+		wait := c.attempt(ctx, configs[i], isLast)
+		next = time.Now().Add(wait)
 	}
+}
+
+// attempt sends what is due, and returns the time until the next attempt.
+func (c *channel) attempt(ctx context.Context, config policies.Channel, isLast bool) time.Duration {
+	hasSent, err := c.check(ctx, config, isLast)
+	if err == nil {
+		c.retries = retries{}
+		if hasSent {
+			return config.GroupInterval
+		}
+		return checkInterval()
+	}
+	f := asFailure(err)
+	wait := c.retries.add(config, f)
+	if f.cause == busy && !c.retries.isBroken() {
+		c.log.Warn("notification delayed", "attempts", c.retries.attempts, "err", err)
+		return wait
+	}
+	c.log.Error("notification not delivered", "attempts", c.retries.attempts, "err", err)
+	if c.retries.isBroken() || isLast {
+		c.setAlarm(ctx, err)
+	}
+	return wait
 }
 
 // setAlarm records a failed delivery or, if failure is nil, a successful one.
@@ -298,15 +316,50 @@ func problemKey(key ledger.NotifiedKey) ledger.NotifiedKey {
 	return key
 }
 
-// send delivers a message and clears the channel's alarm.
+// send delivers a message. It clears the channel's alarm, unless someone has missed a part that matters.
 func (c *channel) send(ctx context.Context, config policies.Channel, m Message) error {
 	if config.Kind == policies.Email {
 		c.useLedger(ctx, m.attachReports)
 	}
-	if err := deliver(ctx, config, c.sender, m); err != nil {
-		return err
+	text := m.Text
+	if text == c.retries.text {
+		m.reached = c.retries.reached
 	}
-	c.log.Info("notification sent", "title", m.Title)
+	isLastResort := c.retries.isLastResort()
+	if isLastResort && c.retries.last.cause == timedOut && len(m.reports) > 0 {
+		m = m.withoutReports("") // after a timeout, no time is left for a smaller form
+	}
+	sent, err := deliver(ctx, config, c.sender, m, isLastResort)
+	if err != nil {
+		reached := asFailure(err).reached
+		if len(reached) == 0 {
+			return err
+		}
+		if !c.retries.isPatienceOver() {
+			c.retries.text = text
+			c.retries.reached = reached
+			return err
+		}
+		// One full mailbox must not keep later messages from the other recipients.
+		c.log.Error("notification not delivered to all recipients", "title", m.Title, "err", err)
+		c.setAlarm(ctx, err)
+		return nil
+	}
+	if sent.form == complete {
+		c.log.Info("notification sent", "title", m.Title)
+	} else {
+		c.log.Warn("notification sent in a smaller form", "title", m.Title, "form", sent.form, "reply", sent.refusal)
+	}
 	c.setAlarm(ctx, nil)
+	if len(sent.Events) < len(m.Events) && isForProgram(config) {
+		c.setAlarm(ctx, errors.New(describe(config, fmt.Sprintf(`the receiver took %q only without its "events"; `+
+			"check why it refuses them, and then run `mqhk notify test %s`", m.Title, c.name))))
+	}
 	return nil
+}
+
+// isForProgram reports whether a channel gets the fields of a message, and not only its text.
+func isForProgram(config policies.Channel) bool {
+	_, isChat := chatServices[config.Format]
+	return config.Kind != policies.Email && !isChat
 }

@@ -84,6 +84,8 @@ type inbox struct {
 	attempts int
 	// before, if set, is called for each attempt and can make it fail.
 	before func(context.Context, policies.Channel) error
+	// filter, if set, can make an attempt fail because of its message.
+	filter func(Message) error
 }
 
 func (in *inbox) send(ctx context.Context, config policies.Channel, m Message) error {
@@ -98,8 +100,28 @@ func (in *inbox) send(ctx context.Context, config policies.Channel, m Message) e
 	}
 	in.mu.Lock()
 	defer in.mu.Unlock()
+	if in.filter != nil {
+		if err := in.filter(m); err != nil {
+			return err
+		}
+	}
 	in.messages = append(in.messages, m)
 	return nil
+}
+
+func (in *inbox) setFilter(filter func(Message) error) {
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	in.filter = filter
+}
+
+func (in *inbox) wantAttempts(t *testing.T, want int) {
+	t.Helper()
+	in.mu.Lock()
+	defer in.mu.Unlock()
+	if in.attempts != want {
+		t.Fatalf("got %d attempts, want %d", in.attempts, want)
+	}
 }
 
 func (in *inbox) failWith(err error) {

@@ -1,19 +1,14 @@
 package notify
 
 import (
-	"bytes"
 	"cmp"
-	"context"
-	"errors"
 	"fmt"
 	"os"
 	"slices"
 	"strings"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/monitor/fleet"
-	"github.com/mqhk/mqhk/agent/report"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -35,7 +30,7 @@ const (
 // eventTypes lists the types of event in the order in which a message shows them.
 var eventTypes = []policies.Event{policies.OnCritical, policies.OnWarning, policies.OnResolved, policies.OnConfiguration}
 
-// Limits on the size of a message. Mattermost splits one of more than 16,383 characters.
+// Limits on the size of a message. Chat services have lower ones; see [chatServices].
 const (
 	maxEvents       = 50 // of each type, in JSON
 	maxParagraphs   = 4  // of each type, in Text
@@ -44,8 +39,6 @@ const (
 	maxExcerpt      = 500
 	maxRemedy       = 700 // the longest of the catalog, with the longest names
 	maxInstructions = 700 // for an edit; enough for the blocks of two instances
-	maxReports      = 3
-	maxReportSize   = 5 << 20 // of all attachments; mail servers often reject more than 10 MB
 )
 
 // Message is a notification. A webhook and a command receive it as JSON.
@@ -60,7 +53,12 @@ type Message struct {
 	Events  []Event                `json:"events"`
 	Summary *Summary               `json:"summary,omitempty"`
 
-	reports []attachment
+	paragraphs []string // of Text, without the last line
+	overview   []string // a paragraph for each type of event, with only codes and targets
+	reports    []attachment
+	form       form
+	refusal    string   // the receiver's reply to the next larger form, if any
+	reached    []string // the recipients of an e-mail who got it in an earlier attempt
 }
 
 // Event is a finding, its end, or a change of a configuration.
@@ -93,12 +91,6 @@ func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Edit = finding.Edit{} // its texts are not escaped
 	f.Related = nil
 	return f
-}
-
-// attachment is the HTML report of a run on one target.
-type attachment struct {
-	name string
-	html []byte
 }
 
 func newAlert(config policies.Channel, events []Event) Message {
@@ -135,12 +127,21 @@ func newMessage(messageType string, config policies.Channel, title string, event
 		if len(groups) > maxParagraphs {
 			paragraphs = append(paragraphs, remainder(slices.Concat(groups[maxParagraphs:]...)))
 		}
+		if len(ofType) > 0 {
+			m.overview = append(m.overview, listCodes(ofType, humanize.Comma(len(ofType))))
+		}
 	}
 	if messageType == typeAlert && len(events) == 1 {
 		paragraphs = paragraphs[1:] // the title is the heading of the paragraph
 		paragraphs[0] = "mqhk: " + paragraphs[0]
 	}
-	m.Text = strings.Join(append(paragraphs, "Sent by mqhk on "+m.Host+"."), "\n\n") + "\n"
+	return m.withText(paragraphs)
+}
+
+// withText returns m with a text that consists of the paragraphs and the name of the sender.
+func (m Message) withText(paragraphs []string) Message {
+	m.paragraphs = paragraphs
+	m.Text = strings.Join(paragraphs, "\n\n") + "\n\nSent by mqhk on " + m.Host + ".\n"
 	return m
 }
 
@@ -229,9 +230,17 @@ func paragraph(group []Event, config policies.Channel) string {
 // remainder describes the events of one type that have no paragraph. It names their codes,
 // so that many harmless warnings cannot hide a file system that is filling.
 func remainder(events []Event) string {
+	return listCodes(events, humanize.Comma(len(events))+" more") + "\n  Details: mqhk status"
+}
+
+// listCodes names the targets and codes of events of one type.
+func listCodes(events []Event, count string) string {
+	text := strings.ToUpper(string(events[0].Type)) + ": " + count
+	if targets := listTargets(events, maxTargets); targets != "" {
+		text += " on " + targets
+	}
 	codes := repeat.Distinct(events, func(e Event) string { return string(e.Code) })
-	return fmt.Sprintf("%s: %s more on %s\n  Findings: %s\n  Details: mqhk status",
-		strings.ToUpper(string(events[0].Type)), humanize.Comma(len(events)), listTargets(events, maxTargets), excerpt(strings.Join(codes, ", ")))
+	return text + "\n  Findings: " + excerpt(strings.Join(codes, ", "))
 }
 
 func formatTime(t time.Time, config policies.Channel) string {
@@ -258,31 +267,4 @@ var markupEscaper = strings.NewReplacer("<", `\x3c`, "@", `\x40`, "]", `\x5d`, "
 // services too. Those have no escape in common, so it uses that of unprintable characters.
 func escapeMarkup(text string) string {
 	return markup.ReplaceAllStringFunc(text, markupEscaper.Replace)
-}
-
-// attachReports adds the HTML reports of the first events. It leaves out a run that could
-// not be recorded.
-func (m *Message) attachReports(ctx context.Context, l *ledger.Ledger) error {
-	type runOnTarget struct{ run, target string }
-	recorded := slices.DeleteFunc(slices.Clone(m.Events), func(e Event) bool { return e.Run == "" })
-	runs := repeat.Distinct(recorded, func(e Event) runOnTarget { return runOnTarget{e.Run, e.Target} })
-	size := 0
-	for _, r := range runs[:min(len(runs), maxReports)] {
-		rec, err := l.Run(ctx, r.run)
-		if errors.Is(err, ledger.ErrNoRun) {
-			continue
-		}
-		var page bytes.Buffer
-		if err == nil {
-			err = report.Write(&page, rec.Only(r.target), report.Options{Format: report.HTML, Verbose: true})
-		}
-		if err != nil {
-			return err
-		}
-		if size+page.Len() <= maxReportSize {
-			size += page.Len()
-			m.reports = append(m.reports, attachment{fmt.Sprintf("mqhk-%s-%s.html", r.target, r.run), page.Bytes()})
-		}
-	}
-	return nil
 }

@@ -4,6 +4,10 @@
 // Each channel has a goroutine that compares the current [fleet.Status] with the findings
 // that the ledger lists as sent, sends the difference as one message, and then updates the
 // ledger. A crash between the last two steps repeats a message; it never loses one.
+//
+// A test cannot foresee every alarm that a receiver might refuse. So a message has several forms,
+// and the smallest has no attachment and no text from a target. If a receiver refuses one form, it
+// gets the next, and no message blocks those that follow it.
 package notify
 
 import (
@@ -88,10 +92,4 @@ func clearRemovedAlarms(ctx context.Context, d Daemon) {
 		name, ok := strings.CutPrefix(a.Command, AlarmName(""))
 		return ok && !slices.ContainsFunc(d.Config().Channels, func(c policies.Channel) bool { return c.Name == name })
 	}, nil)
-}
-
-// Test sends a test message to a channel, without retrying.
-func Test(ctx context.Context, config policies.Channel) error {
-	m := newMessage(typeTest, config, "test of channel "+config.Name, nil, `This message was sent by "mqhk notify test". No action is needed.`)
-	return deliver(ctx, config, send, m)
 }

@@ -1,6 +1,7 @@
 package notify
 
 import (
+	"context"
 	"crypto/tls"
 	"encoding/base64"
 	"encoding/json"
@@ -35,6 +36,11 @@ const secret = "s3cr3t"
 func loadChannel(t *testing.T, arguments ...string) policies.Channel {
 	t.Helper()
 	return loadConfig(t, "notify \"ops\" {\n"+strings.Join(arguments, "\n")+"\n}\n").Channels[0]
+}
+
+func testError(ctx context.Context, config policies.Channel) error {
+	_, err := Test(ctx, config)
+	return err
 }
 
 func wantError(t *testing.T, err error, parts ...string) {
@@ -75,7 +81,7 @@ func TestWebhook(t *testing.T) {
 	channel := loadChannel(t, append(arguments, caFile)...)
 
 	status.Store(http.StatusOK)
-	if err := Test(t.Context(), channel); err != nil {
+	if err := testError(t.Context(), channel); err != nil {
 		t.Fatal(err)
 	}
 	wantText(t, fmt.Sprint(testrun.Receive(t, requests)), "POST /s3cr3t application/json Bearer s3cr3t",
@@ -86,21 +92,22 @@ func TestWebhook(t *testing.T) {
 		want   string
 	}{{307, "redirects"}, {401, `"token"`}, {404, `"url"`}, {429, "429"}, {503, "503"}} {
 		status.Store(c.status)
-		wantError(t, Test(t.Context(), channel), c.want)
+		wantError(t, testError(t.Context(), channel), c.want)
 		testrun.Receive(t, requests)
 		if len(requests) > 0 {
 			t.Errorf("status %d caused a second request", c.status)
 		}
 	}
-	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), `"ca_file"`)
-	wantError(t, Test(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), "no certificate in PEM format")
+	wantError(t, testError(t.Context(), loadChannel(t, arguments...)), `"ca_file"`)
+	wantError(t, testError(t.Context(), loadChannel(t, append(arguments, `ca_file = "site.hcl"`)...)), "no certificate in PEM format")
 	t.Setenv("HOOK", "http://127.0.0.1:1/"+secret)
-	wantError(t, Test(t.Context(), loadChannel(t, arguments...)), "dial tcp (secret):1", `"url"`)
+	wantError(t, testError(t.Context(), loadChannel(t, arguments...)), "dial tcp (secret):1", `"url"`)
 }
 
 // mailSession is a session of an SMTP server that requires a password if TLS is in use.
 type mailSession struct {
 	authorized bool
+	refuses    string
 	received   chan string
 }
 
@@ -110,6 +117,9 @@ func (*mailSession) AuthMechanisms() []string { return []string{sasl.Plain} }
 
 func (s *mailSession) Auth(string) (sasl.Server, error) {
 	return sasl.NewPlainServer(func(_, user, password string) error {
+		if user == "m365" { // the reply of Exchange Online, as its users quote it
+			return &smtp.SMTPError{Code: 535, EnhancedCode: smtp.EnhancedCode{5, 7, 139}, Message: "Authentication unsuccessful, basic authentication is disabled."}
+		}
 		if s.authorized = user == "mqhk" && password == secret; !s.authorized {
 			return &smtp.SMTPError{Code: 535, Message: "wrong password " + password}
 		}
@@ -133,6 +143,9 @@ func (*mailSession) Rcpt(to string, _ *smtp.RcptOptions) error {
 
 func (s *mailSession) Data(r io.Reader) error {
 	data, err := io.ReadAll(r)
+	if s.refuses != "" && strings.Contains(string(data), s.refuses) { // as Postfix's REJECT in header_checks(5)
+		return &smtp.SMTPError{Code: 550, EnhancedCode: smtp.EnhancedCode{5, 7, 1}, Message: "message content rejected"}
+	}
 	s.received <- string(data)
 	return err
 }
@@ -140,11 +153,16 @@ func (s *mailSession) Data(r io.Reader) error {
 // startMailServer starts a server for a value of the tls argument, and returns a channel
 // that works with it.
 func startMailServer(t *testing.T, mode string) (policies.Channel, chan string) {
+	return startMailGateway(t, mode, "")
+}
+
+// startMailGateway is like startMailServer, but the server refuses a message that contains a text.
+func startMailGateway(t *testing.T, mode, refuses string) (policies.Channel, chan string) {
 	certificates, caFile := startTLSServer(t, nil)
 	settings := &tls.Config{Certificates: certificates.TLS.Certificates}
 	received := make(chan string, 10)
 	server := smtp.NewServer(smtp.BackendFunc(func(*smtp.Conn) (smtp.Session, error) {
-		return &mailSession{authorized: mode == policies.NoTLS, received: received}, nil
+		return &mailSession{authorized: mode == policies.NoTLS, refuses: refuses, received: received}, nil
 	}))
 	server.ErrorLog = log.New(io.Discard, "", 0)
 	listener := must(net.Listen("tcp", "127.0.0.1:0"))
@@ -195,6 +213,7 @@ func TestEmailErrors(t *testing.T) {
 	}{
 		{func(c *policies.Channel) { c.Password = wrong }, `check "username" and "password"`},
 		{func(c *policies.Channel) { c.Username = "" }, `check "from" and "username"`},
+		{func(c *policies.Channel) { c.Username = "m365" }, "#send-through-microsoft-365"},
 		{func(c *policies.Channel) { c.CAFile = "" }, `"ca_file"`},
 		{func(c *policies.Channel) { c.Server = plain.Server }, "does not support STARTTLS"},
 		{func(c *policies.Channel) { c.Server = "127.0.0.1:1" }, `check "server"`},
@@ -204,23 +223,70 @@ func TestEmailErrors(t *testing.T) {
 	} {
 		config := valid
 		c.change(&config)
-		wantError(t, Test(t.Context(), config), c.want)
+		wantError(t, testError(t.Context(), config), c.want)
 	}
+}
+
+func TestTestEmailHasReport(t *testing.T) {
+	config, received := startMailServer(t, policies.NoTLS)
+	if note := must(Test(t.Context(), config)); note != "" {
+		t.Errorf("got the note %q", note)
+	}
+	msg := must(mail.ReadMessage(strings.NewReader(testrun.Receive(t, received))))
+	wantText(t, msg.Header.Get("Subject"), "test of channel ops")
+	_, params, _ := mime.ParseMediaType(msg.Header.Get("Content-Type"))
+	parts := multipart.NewReader(msg.Body, params["boundary"])
+	wantText(t, string(must(io.ReadAll(must(parts.NextPart())))), "No action is needed")
+	report := must(parts.NextPart())
+	wantText(t, fmt.Sprint(report.Header), "text/html", "mqhk-TEST-test.html")
+	wantText(t, string(must(io.ReadAll(base64.NewDecoder(base64.StdEncoding, report)))), "<html", "No action is needed")
+}
+
+func TestGatewayRefusesContent(t *testing.T) {
+	for refuses, c := range map[string]struct{ note, alarm string }{
+		".html":   {"550 5.7.1 message content rejected", "--format html"},
+		"offence": {"", "Findings: task-failed"},
+	} {
+		config, received := startMailGateway(t, policies.NoTLS, refuses)
+		wantText(t, must(Test(t.Context(), config)), c.note)
+		testrun.Receive(t, received)
+
+		d := newDaemon(t, openLedger(t), loadConfig(t, site()))
+		d.Config().Channels = []policies.Channel{config}
+		d.run("QM1", "offence")
+		Start(t.Context(), d, slog.New(slog.DiscardHandler))()
+		wantAlarms(t, d, 0)
+		msg := must(mail.ReadMessage(strings.NewReader(testrun.Receive(t, received))))
+		wantText(t, string(must(io.ReadAll(quotedprintable.NewReader(msg.Body)))), failed, c.alarm, c.note)
+	}
+	config, _ := startMailGateway(t, policies.NoTLS, "mqhk")
+	wantError(t, testError(t.Context(), config), "refused the message: 550")
 }
 
 // One address that no longer exists does not keep an alarm from the other recipients.
 func TestEmailWithRefusedRecipient(t *testing.T) {
 	config, received := startMailServer(t, policies.StartTLS)
 	config.To = []string{"unknown@example.com", "ops@example.com"}
-	if err := deliver(t.Context(), config, send, Message{Type: typeAlert, Text: "QM1 is down"}); err != nil {
+	if _, err := deliver(t.Context(), config, send, Message{Type: typeAlert, Text: "QM1 is down"}, false); err != nil {
 		t.Fatalf("the alarm would be repeated: %v", err)
 	}
 	msg := must(mail.ReadMessage(strings.NewReader(testrun.Receive(t, received))))
 	wantText(t, string(must(io.ReadAll(quotedprintable.NewReader(msg.Body)))), "QM1 is down", "refused the recipient <unknown@example.com>: 550")
-	wantError(t, Test(t.Context(), config), "<unknown@example.com>", `check "to"`)
+	wantError(t, testError(t.Context(), config), "<unknown@example.com>", `check "to"`)
 
+	testrun.Receive(t, received)
+
+	// A recipient who must wait delays no other, and the others get the message only once.
 	config.To = []string{"busy@example.com", "ops@example.com"}
-	wantError(t, deliver(t.Context(), config, send, Message{Type: typeAlert}), "<busy@example.com> now: 451")
+	m := Message{Type: typeAlert}
+	for range 2 {
+		_, err := deliver(t.Context(), config, send, m, false)
+		wantError(t, err, "<busy@example.com>: 451")
+		if f := asFailure(err); f.cause != busy || len(received) != 1 {
+			t.Fatalf("got the cause %d and %d messages", f.cause, len(received))
+		}
+		m.reached = asFailure(err).reached
+	}
 }
 
 // A server that expects implicit TLS is silent too, so the advice for e-mail names "tls".
@@ -232,6 +298,6 @@ func TestSilentServerTimesOut(t *testing.T) {
 		`"tls"`: loadChannel(t, `kind = "email"`, fmt.Sprintf("server = %q", listener.Addr()), `from = "a@example.com"`, `to = ["b@example.com"]`),
 	} {
 		config.Timeout = 50 * time.Millisecond
-		wantError(t, Test(t.Context(), config), "timed out after 50ms", setting)
+		wantError(t, testError(t.Context(), config), "timed out after 50ms", setting)
 	}
 }

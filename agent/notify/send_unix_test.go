@@ -26,7 +26,7 @@ func TestCommand(t *testing.T) {
 	t.Setenv("MQHK_LEDGER_URL", secret)
 	t.Setenv("PAGER_ID", "4711")
 	file := filepath.Join(t.TempDir(), "out")
-	if err := Test(t.Context(), shellChannel(t, `{ cat; env; } > "$0"`, file)); err != nil {
+	if err := testError(t.Context(), shellChannel(t, `{ cat; env; } > "$0"`, file)); err != nil {
 		t.Fatal(err)
 	}
 	got := string(must(os.ReadFile(file)))
@@ -34,8 +34,8 @@ func TestCommand(t *testing.T) {
 	if strings.Contains(got, secret) {
 		t.Error("the command inherited MQHK_LEDGER_URL")
 	}
-	wantError(t, Test(t.Context(), shellChannel(t, `echo no >&2; echo pager >&2; exit 3`, "")), "exit status 3: no; pager")
-	wantError(t, Test(t.Context(), loadChannel(t, `kind = "command"`, fmt.Sprintf("command = [%q]", file+"-missing"))), `correct "command"`)
+	wantError(t, testError(t.Context(), shellChannel(t, `echo no >&2; echo pager >&2; exit 3`, "")), "exit status 3: no; pager")
+	wantError(t, testError(t.Context(), loadChannel(t, `kind = "command"`, fmt.Sprintf("command = [%q]", file+"-missing"))), `correct "command"`)
 }
 
 func TestCommandGroupIsKilled(t *testing.T) {
@@ -46,7 +46,7 @@ func TestCommandGroupIsKilled(t *testing.T) {
 	config := shellChannel(t, `sleep 3600 > "$0" & wait`, fifo)
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan error)
-	go func() { done <- Test(ctx, config) }()
+	go func() { done <- testError(ctx, config) }()
 	steps := make(chan error, 2)
 	go func() {
 		pipe, err := os.Open(fifo)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"sync"
 
 	"github.com/spf13/cobra"
 
@@ -14,8 +15,9 @@ import (
 
 // notifyTestResult is the JSON output of mqhk notify test.
 type notifyTestResult struct {
-	Schema string   `json:"schema"`
-	Sent   []string `json:"sent"` // names of the channels that accepted the message
+	Schema string            `json:"schema"`
+	Sent   []string          `json:"sent"`            // names of the channels that accepted the message
+	Notes  map[string]string `json:"notes,omitempty"` // by channel, such as that its server refuses attachments
 }
 
 func (a *app) notifyCommand() *cobra.Command {
@@ -23,9 +25,13 @@ func (a *app) notifyCommand() *cobra.Command {
 	cmd.AddCommand(&cobra.Command{
 		Use:   "test [NAME]",
 		Short: "Send a test message to one notification channel, or to all",
-		Long: `Send a test message to the channel of each notify block, or only to NAME. A
-message that fails is not retried. If the message is delivered, "mqhk status" no
-longer shows the channel's earlier failure. See docs/guides/notifications.md.`,
+		Long: `Send a test message to the channel of each notify block, or only to NAME. A test
+e-mail has a report attached, as an alarm does. If the mail server refuses that
+report, the e-mail is sent without it, and the command says so.
+
+A message that fails is not retried, unless a webhook asks for a wait that is
+shorter than the channel's timeout. If the message is delivered, "mqhk status"
+no longer shows the channel's earlier failure. See docs/guides/notifications.md.`,
 		Example: `  mqhk notify test
   mqhk notify test chat`,
 		Args: cobra.MaximumNArgs(1),
@@ -46,12 +52,20 @@ func (a *app) testChannels(ctx context.Context, names []string) error {
 	case len(channels) == 0:
 		return cliutil.Usagef("the configuration has no notify block %q; omit the name to test all channels", names[0])
 	}
-	result := notifyTestResult{Schema: "mqhk.notify-test/v1", Sent: []string{}}
-	var errs []error
-	for _, channel := range channels {
-		if err := notify.Test(ctx, channel); err != nil {
-			errs = append(errs, err)
+	notes := make([]string, len(channels))
+	errs := make([]error, len(channels))
+	var tests sync.WaitGroup
+	for i, channel := range channels { // a slow channel delays no other
+		tests.Go(func() { notes[i], errs[i] = notify.Test(ctx, channel) })
+	}
+	tests.Wait()
+	result := notifyTestResult{Schema: "mqhk.notify-test/v1", Sent: []string{}, Notes: map[string]string{}}
+	for i, channel := range channels {
+		if errs[i] != nil {
 			continue
+		}
+		if notes[i] != "" {
+			result.Notes[channel.Name] = notes[i]
 		}
 		a.Service().ClearAlarm(ctx, notify.AlarmName(channel.Name))
 		result.Sent = append(result.Sent, channel.Name)
@@ -59,6 +73,9 @@ func (a *app) testChannels(ctx context.Context, names []string) error {
 	errs = append(errs, a.PrintText(result, func(out *cliutil.Text) {
 		for _, name := range result.Sent {
 			out.Printf("Sent a test message to %s.\n", name)
+			if note := result.Notes[name]; note != "" {
+				out.Printf("  %s\n", note)
+			}
 		}
 	}))
 	if err := errors.Join(errs...); err != nil {
