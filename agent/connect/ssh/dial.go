@@ -67,6 +67,7 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 	dial := new(net.Dialer).DialContext
 	for _, h := range route {
 		config := &ssh.ClientConfig{User: h.user, Auth: []ssh.AuthMethod{ssh.PublicKeys(signers...)}}
+		config.KeyExchanges = keyExchanges()
 		if err := verifyHostKey(config, e.KnownHosts, h.address); err != nil {
 			return nil, fmt.Errorf(`%w: reading "known_hosts": %w; the file must list the key of %s`, connect.ErrAuthentication, err, h.address)
 		}
@@ -90,11 +91,19 @@ func (e Endpoint) dial(ctx context.Context) (*ssh.Client, error) {
 		case ctx.Err() != nil:
 			return nil, stall.Timeout(fmt.Errorf(`%s did not respond within "timeout"; check the network, the state of the host and its sshd, and %s`,
 				h.address, h.settingNames))
+		case errors.As(err, new(*ssh.AlgorithmNegotiationError)):
+			return nil, fmt.Errorf("connecting to %s: %w; allow one of mqhk's algorithms in the host's sshd_config", h.address, err)
 		default:
 			return nil, fmt.Errorf("connecting to %s: %w; check %s, and that sshd is running", h.address, err, h.settingNames)
 		}
 	}
 	return client, nil
+}
+
+// keyExchanges adds the large Diffie-Hellman groups to the defaults of package ssh, because a
+// hardened server may allow no others. The one default with SHA-1 stays last.
+func keyExchanges() []string {
+	return append(ssh.SupportedAlgorithms().KeyExchanges, ssh.InsecureKeyExchangeDH14SHA1)
 }
 
 func logIn(conn net.Conn, address string, config *ssh.ClientConfig) (*ssh.Client, error) {

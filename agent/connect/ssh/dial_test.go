@@ -109,6 +109,33 @@ func TestKnownHosts(t *testing.T) {
 	wantError(t, connectError(t, newClient(server.Endpoint)), connect.ErrAuthentication, `"known_hosts"`)
 }
 
+// OpenSSH ignores the case of host names, and hashes them in lower case.
+func TestKnownHostsIgnoresCase(t *testing.T) {
+	server := sshtest.Start(t, sshtest.Options{})
+	e := server.Endpoint
+	name := strings.Replace(knownhosts.Normalize(server.Addr()), e.Host, "localhost", 1)
+	key := " " + string(gossh.MarshalAuthorizedKey(server.HostKeys[0]))
+	e.Host = "LocalHost"
+	for _, hosts := range []string{strings.ToUpper(name), "[LOCAL*]:*", knownhosts.HashHostname(name)} {
+		writeFile(t, e.KnownHosts, hosts+key)
+		must(t, connectError(t, newClient(e)))
+	}
+	writeFile(t, e.KnownHosts, "*,!"+strings.ToUpper(name)+key)
+	wantError(t, connectError(t, newClient(e)), connect.ErrAuthentication, "is not in")
+}
+
+func TestKeyExchanges(t *testing.T) {
+	connectWith := func(algorithm string) error {
+		return connectError(t, newClient(sshtest.Start(t, sshtest.Options{Config: "KexAlgorithms " + algorithm}).Endpoint))
+	}
+	for _, algorithm := range []string{gossh.KeyExchangeDH16SHA512, gossh.KeyExchangeDHGEXSHA256, gossh.InsecureKeyExchangeDH14SHA1, "curve25519-sha256@libssh.org"} {
+		if err := connectWith(algorithm); err != nil {
+			t.Errorf("%s: %v", algorithm, err)
+		}
+	}
+	wantError(t, connectWith(gossh.InsecureKeyExchangeDH1SHA1), connect.ErrNotSent, gossh.KeyExchangeDH16SHA512, "sshd_config")
+}
+
 func TestRejectionIsNotRepeatedForEachTarget(t *testing.T) {
 	for text, breakLogin := range map[string]func(*sshtest.Server){
 		"has changed":   (*sshtest.Server).ChangeHostKeys,
