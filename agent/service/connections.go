@@ -120,7 +120,7 @@ func restFields(exampleURL string) []schema.Field {
 		{Name: "url", Kind: schema.String, Required: true, Doc: "Address of the server, such as `" + exampleURL + "`."},
 		{Name: "user", Kind: schema.String, Doc: "User ID. Not needed with a client certificate."},
 		{Name: "password", Kind: schema.String, Secret: true, Doc: "Password of the user. After the server has rejected it, it is not sent again until the configuration is reloaded."},
-		{Name: "ca_file", Kind: schema.String, Doc: "PEM file with the certificate of the server's CA (default the operating system's CAs)."},
+		{Name: "ca_file", Kind: schema.String, Doc: "PEM file with the certificate of the server's CA, or the server's own if that has no subjectAltName (default the operating system's CAs)."},
 		{Name: "cert_file", Kind: schema.String, Doc: "PEM file with a client certificate."},
 		{Name: "key_file", Kind: schema.String, Doc: "PEM file with the key of the client certificate."},
 		timeoutField("Timeout of a request."),

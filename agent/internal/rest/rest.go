@@ -12,13 +12,12 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"io"
 	"maps"
 	"net"
 	"net/http"
-	"net/http/httptrace"
 	"net/url"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/connect"
@@ -62,7 +61,7 @@ func New(s Settings, logins *Logins) (*Client, error) {
 	case s.User == "" && s.CertFile == "":
 		return nil, errors.New(`set "user" and "password", or "cert_file" and "key_file"`)
 	}
-	config, err := s.tlsConfig()
+	config, err := s.tlsConfig(u.Hostname())
 	if err != nil {
 		return nil, err
 	}
@@ -78,11 +77,14 @@ func New(s Settings, logins *Logins) (*Client, error) {
 	}, nil
 }
 
-func (s Settings) tlsConfig() (*tls.Config, error) {
-	config, err := tlsconfig.New(s.CAFile)
+func (s Settings) tlsConfig(host string) (*tls.Config, error) {
+	trusted, err := tlsconfig.ReadCAFile(s.CAFile)
 	if err != nil {
 		return nil, err
 	}
+	config := tlsconfig.Trusting(trusted)
+	trustByCommonName(config, host, trusted)
+	trackCertificateRequests(config)
 	if s.CertFile != "" {
 		certificate, err := s.readKeyPair()
 		if err != nil {
@@ -168,8 +170,8 @@ func (c *Client) Do(ctx context.Context, request Request) (Response, error) {
 }
 
 func (c *Client) send(ctx context.Context, request Request) (Response, error) {
-	var connected atomic.Bool
-	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected.Store(true) }})
+	reached := new(progress)
+	ctx = reached.track(ctx)
 	r, err := http.NewRequestWithContext(ctx, request.Method, c.settings.URL+request.Path, bytes.NewReader(request.Body))
 	if err != nil {
 		return Response{}, connect.NotSent(err)
@@ -180,7 +182,7 @@ func (c *Client) send(ctx context.Context, request Request) (Response, error) {
 	}
 	reply, err := c.transport.RoundTrip(r)
 	if err != nil {
-		return Response{}, describeError(err, connected.Load())
+		return Response{}, describeError(err, reached)
 	}
 	defer reply.Body.Close()
 	at, err := http.ParseTime(reply.Header.Get("Date"))
@@ -203,16 +205,27 @@ func (c *Client) send(ctx context.Context, request Request) (Response, error) {
 	return response, nil
 }
 
+// cipherAdvice names suites for an RSA key, because old z/OS systems offer only RSA key exchange.
+const cipherAdvice = "the server must allow TLS 1.3, or TLS 1.2 with a cipher suite such as " +
+	"TLS_ECDHE_RSA_WITH_AES_256_GCM_SHA384 or TLS_ECDHE_RSA_WITH_AES_128_GCM_SHA256; mqhk does not use RSA key exchange (TLS_RSA_WITH_...)"
+
 // describeError explains a request that got no response.
-func describeError(err error, connected bool) error {
+func describeError(err error, reached *progress) error {
 	var verification *tls.CertificateVerificationError
 	var op *net.OpError
+	connected := reached.connected.Load()
+	isAlert := errors.As(err, &op) && op.Op == "remote error"
+	isNegotiating := reached.handshakeStarted.Load() && !reached.certificateRequested.Load() && !connected
 	switch {
 	case errors.As(err, &verification):
-		return authenticationError(`cannot verify the server's certificate (%v); check the host name in "url", and set "ca_file" to the certificate of its CA`, verification.Err)
-	case errors.As(err, &op) && op.Op == "remote error" && (!connected || strings.Contains(op.Err.Error(), "certificate")):
+		return describeCertificateError(verification)
+	case isAlert && isNegotiating:
+		return connect.NotSent(fmt.Errorf("the server refused the TLS handshake (%w); %s", op.Err, cipherAdvice))
+	case isAlert && (!connected || strings.Contains(op.Err.Error(), "certificate")):
 		// With TLS 1.3, the server's alert arrives after the client has finished its handshake.
 		return authenticationError(`the server refused the TLS handshake (%v); if it requires a client certificate, check "cert_file"`, op.Err)
+	case isNegotiating && errors.Is(err, io.EOF): // a proxy does the same while its server is down
+		return connect.NotSent(connect.Unreachable(fmt.Errorf(`the connection was closed during the TLS handshake; check "url", and that the server is running; %s`, cipherAdvice)))
 	case errors.As(err, new(tls.RecordHeaderError)):
 		return connect.NotSent(errors.New(`the server does not use TLS on this port; correct "url"`))
 	case !connected && errors.Is(err, context.DeadlineExceeded):
