@@ -22,10 +22,22 @@ const responseTimeout = statementTimeout + 10*time.Second
 // lockID is "MQHK" in ASCII. It identifies mqhk's advisory locks.
 const lockID = 0x4d51484b
 
-// beginWrite starts a write transaction. The lock serializes the writers of one ledger,
+// beginWrite returns the statements that start a write transaction. The lock serializes the writers of one ledger,
 // which the hash chain and the leases rely on. With READ COMMITTED, later statements see
 // what the previous writer committed while this one waited.
-var beginWrite = fmt.Sprintf("BEGIN ISOLATION LEVEL READ COMMITTED; SELECT pg_advisory_xact_lock(%d, 'audit_log'::regclass::oid::int)", lockID)
+//
+// They repeat the session's settings. A pooler in transaction mode may run them on a connection
+// that lacks these, or has those of a reader, and no error would show a commit that is not durable.
+func (o Options) beginWrite() string {
+	statements := "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE; "
+	if o.ReadOnly {
+		statements = "BEGIN READ ONLY; "
+	}
+	for name, value := range o.sessionSettings() {
+		statements += fmt.Sprintf("SET LOCAL %s = %s; ", name, value)
+	}
+	return statements + fmt.Sprintf("SELECT pg_advisory_xact_lock(%d, 'audit_log'::regclass::oid::int)", lockID)
+}
 
 // beginRead starts a snapshot. It blocks no writer, and may read the whole audit log.
 const beginRead = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL statement_timeout = 0; " +
@@ -33,7 +45,8 @@ const beginRead = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; SET LOCAL st
 
 type connector struct {
 	driver.Connector
-	outages *outageCounter
+	outages    *outageCounter
+	beginWrite string
 }
 
 func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
@@ -45,14 +58,15 @@ func (c connector) Connect(ctx context.Context) (driver.Conn, error) {
 	if !ok {
 		return nil, fmt.Errorf("unexpected connection type %T", inner)
 	}
-	return conn{pgxConn, c.outages}, nil
+	return conn{pgxConn, c.outages, c.beginWrite}, nil
 }
 
 // conn adapts a connection of pgx's driver as the package comment describes. It also limits
 // the wait for a server that has stopped responding, and classifies all errors.
 type conn struct {
 	*stdlib.Conn
-	outages *outageCounter
+	outages    *outageCounter
+	beginWrite string
 }
 
 func (c conn) ResetSession(ctx context.Context) error {
@@ -120,7 +134,7 @@ func (r *rows) Close() error {
 }
 
 func (c conn) BeginTx(ctx context.Context, options driver.TxOptions) (driver.Tx, error) {
-	begin := beginWrite
+	begin := c.beginWrite
 	if options.ReadOnly {
 		begin = beginRead
 	}

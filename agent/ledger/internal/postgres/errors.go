@@ -16,13 +16,19 @@ var ErrUnavailable = errors.New("the ledger's database is not available")
 // ErrUnreachable is the case of ErrUnavailable in which the server did not respond.
 var ErrUnreachable = fmt.Errorf("%w", ErrUnavailable)
 
+// poolerAdvice is for the errors of a pooler that lends one server connection to several clients in turn.
+const poolerAdvice = `if "url" in the ledger block names a pooler, use its session mode (in PgBouncer, pool_mode = session); see docs/guides/postgresql.md`
+
 // adviceByCode maps SQLSTATE codes, or their two-character classes, to what the user
 // should do. See "PostgreSQL Error Codes" in the PostgreSQL manual.
 var adviceByCode = map[string]string{
+	"25006": "the server must be a primary; " + poolerAdvice, // read-only transaction
+	"26000": poolerAdvice,                                    // a prepared statement does not exist
 	"28":    `correct the user or password of "url" in the ledger block, or pg_hba.conf`,
 	"3D000": `create the database, or correct "url" in the ledger block`,
 	"42501": `grant the privilege, or give the ownership, to the user of "url" in the ledger block; see docs/guides/postgresql.md`,
 	"42704": `correct the parameters of "url" in the ledger block`,
+	"42P05": poolerAdvice, // a prepared statement already exists
 	"42P07": `"url" in the ledger block must name a database or schema that only mqhk uses`,
 	"53100": "free some space on the database server",
 	"55P03": "another process has a lock; try again",
@@ -66,6 +72,9 @@ func classify(ctx context.Context, err error) error {
 			if strings.HasPrefix(serverErr.Code, code) {
 				message += "; " + advice
 			}
+		}
+		if strings.Contains(serverErr.Message, "pooling mode") { // PgBouncer's own errors all have one code
+			message += "; " + poolerAdvice
 		}
 		return &databaseError{message, serverErr}
 	case errors.As(err, &connectErr):

@@ -71,7 +71,7 @@ func Open(ctx context.Context, options Options) (DB, error) {
 	}
 	settings := options.sessionSettings()
 	outages := new(outageCounter)
-	db := sql.OpenDB(connector{newConnector(config, settings), outages})
+	db := sql.OpenDB(connector{newConnector(config, settings), outages, options.beginWrite()})
 	db.SetMaxOpenConns(maxConnections)
 	db.SetMaxIdleConns(maxConnections)
 	version, err := schemaVersion(ctx, db)
