@@ -29,7 +29,7 @@ type windowsService struct {
 }
 
 // Execute implements [svc.Handler]. The service is running once it has read its configuration, valid or not.
-func (s *windowsService) Execute(_ []string, requests <-chan svc.ChangeRequest, status chan<- svc.Status) (isOwnCode bool, code uint32) {
+func (s *windowsService) Execute(startArgs []string, requests <-chan svc.ChangeRequest, status chan<- svc.Status) (isOwnCode bool, code uint32) {
 	status <- svc.Status{State: svc.StartPending, WaitHint: 60_000}
 	log := io.Discard // housekeeping matters more than its log
 	if events, err := eventlog.Open("mqhk"); err == nil {
@@ -40,6 +40,9 @@ func (s *windowsService) Execute(_ []string, requests <-chan svc.ChangeRequest, 
 	a.onAgentReady = func() {
 		// A shutdown would allow only five seconds; the notice before it allows more.
 		status <- svc.Status{State: svc.Running, Accepts: svc.AcceptStop | svc.AcceptPreShutdown | svc.AcceptShutdown | svc.AcceptParamChange}
+		if err := extendPreshutdown(startArgs[0]); err != nil { // the first is the name of the service
+			a.Log.Warn("a shutdown of Windows may cut a run off", "err", err)
+		}
 	}
 	ctx, stop := context.WithCancel(context.Background())
 	defer stop()

@@ -23,7 +23,7 @@ func TestWindowsServiceShutdown(t *testing.T) {
 			}
 		}()
 		service := windowsService{build: testBuild, args: []string{"agent", "--policy", "conservative", "--state", "state"}}
-		if _, code := service.Execute(nil, requests, statuses); code != 0 {
+		if _, code := service.Execute([]string{"mqhk-test"}, requests, statuses); code != 0 {
 			t.Errorf("control %d: exit code %d", command, code)
 		}
 		close(statuses)
