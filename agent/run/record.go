@@ -29,6 +29,7 @@ func (r *runner) newRunRecord(mode connect.Mode) record.Record {
 // outcome.
 func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, results []result) {
 	rec.Targets = make([]record.Target, len(results))
+	r.warnOfLogins(results)
 	r.completeRemedies(ctx, results)
 	for i, res := range results {
 		res.record.UnknownStores = r.unknownStores(ctx, res.record.Name)
@@ -38,6 +39,15 @@ func (r *runner) finishRunRecord(ctx context.Context, rec *record.Record, result
 	rec.Run.Plugins = r.pluginRecords(results)
 	rec.Run.Finished = r.Now().Format(time.RFC3339)
 	rec.Conclude()
+}
+
+// warnOfLogins adds the findings about the login to the first task of each target.
+func (r *runner) warnOfLogins(results []result) {
+	for i, res := range results {
+		if i == 0 || res.job.target.Name != results[i-1].job.target.Name {
+			results[i].record.Findings = append(results[i].record.Findings, r.CheckLogin(res.job.target)...)
+		}
+	}
 }
 
 // unknownStores returns the value of record.Target.UnknownStores.

@@ -79,6 +79,7 @@ func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []st
 			}
 		}
 		responded := slices.ContainsFunc(checks, func(c platform.CheckResult) bool { return c.Verdict != platform.Unknown })
+		checks = append(checks, checkLogout(conn)...)
 		checks = append(checks, sess.checkScripts(target)...)
 		checks = append(checks, sess.checkSandboxes(target)...)
 		result.Targets = append(result.Targets, TargetCheck{Name: target.String(), Unresponsive: !responded, Checks: checks})

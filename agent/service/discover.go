@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"log/slog"
 	"net"
 	"net/url"
 	"path/filepath"
@@ -21,13 +22,13 @@ import (
 // Discover returns the queue managers and queue-sharing groups behind a connection of kind
 // local, ssh or mqweb. It changes nothing. If a host has no IBM MQ, the error wraps
 // [platform.ErrNotInstalled].
-func Discover(ctx context.Context, block *policies.Connection) (found []platform.QueueManager, err error) {
+func Discover(ctx context.Context, block *policies.Connection, log *slog.Logger) (found []platform.QueueManager, err error) {
 	settings, err := decodeConnection(block)
 	switch {
 	case err != nil:
 		return nil, InvalidError(err)
 	case block.Kind == sshKind:
-		found, err = discoverSSH(ctx, settings)
+		found, err = discoverSSH(ctx, settings, log)
 	case block.Kind == mqwebKind:
 		found, err = discoverMQWeb(ctx, settings)
 	default:
@@ -37,7 +38,7 @@ func Discover(ctx context.Context, block *policies.Connection) (found []platform
 }
 
 // discoverSSH detects the platform of a host and lists its queue managers.
-func discoverSSH(ctx context.Context, settings connectionSettings) ([]platform.QueueManager, error) {
+func discoverSSH(ctx context.Context, settings connectionSettings, log *slog.Logger) ([]platform.QueueManager, error) {
 	client, err := new(transports).sshClient(settings)
 	if err != nil {
 		return nil, err
@@ -56,6 +57,9 @@ func discoverSSH(ctx context.Context, settings connectionSettings) ([]platform.Q
 		return nil, err
 	}
 	found, err := drivers.Discover(ctx, transport)
+	if client.LogoutRemovesIPC() {
+		log.Warn("logging out is not safe", "host", settings.String("host"), "err", errLogout)
+	}
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", settings.String("host"), err)
 	}

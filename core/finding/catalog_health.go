@@ -12,6 +12,9 @@ const (
 	ConfigDiffers     Code = "config-differs"
 )
 
+// LogoutRemovesIPC is about the way in which mqhk logs in to a host.
+const LogoutRemovesIPC Code = "logout-removes-ipc"
+
 // The results of a site's own check.
 const (
 	ScriptAlarm   Code = "script-alarm"
@@ -66,6 +69,13 @@ var healthCatalog = []Entry{
 			"Each agent obeys only its own settings, so one agent can delete log that another agent is meant to keep.\n\n" +
 			"A run also reports this finding if another target has the same log, and its settings would keep that log for ever. For example, a policy excludes that target, or gives it mode `plan`.",
 		Remedy: "Give all these hosts the same policy files. The agents then reload them."},
+	{Code: LogoutRemovesIPC, Severity: Warning, BlocksDeletion: false,
+		Traits: IsFact,
+		Meaning: "mqhk logs in over SSH as `mqm`, on a host where systemd-logind deletes the semaphores and shared memory of that user when its last session ends. " +
+			"Running queue managers can then fail, even after a dry run.\n\n" +
+			"logind does that if its setting `RemoveIPC` is on, `mqm` is not a system user, and lingering is not enabled for `mqm`.",
+		Remedy: "Run `loginctl enable-linger mqm` as root on the queue manager's host. That takes effect at once, and needs no restart. " +
+			"Then check that the queue managers there still work. For other ways, see docs/platforms/ssh.md#do-not-log-in-as-mqm."},
 	{Code: ScriptAlarm, Severity: Warning, BlocksDeletion: false,
 		Traits: SurvivesFailover,
 		Meaning: "One of your scripts has exited with 1 (warning) or 2 (critical). The message is the text that the script printed. " +

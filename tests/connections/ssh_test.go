@@ -88,7 +88,7 @@ func testMultiplatformsOverSSH(t *testing.T, kind string) {
 		t.Errorf("a dry run sent this MQSC:\n%s", input)
 	}
 	// In a command line, the program follows the time limit. A script is known by its main command.
-	const readingScript = `(?:echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|require\(\) .*(?:exec df |exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/)`
+	const readingScript = `(?:command -v busctl .*; echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|require\(\) .*(?:exec df |exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/)`
 	readOnly := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' '(?:(?:id|dspmq|dspmqaut|dspmqver|dspmqinf|dspmqtrn|dmpmqcfg|runmqsc)'|sh' '-c' '` + readingScript + `)`)
 	joiner := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' 'sh' '-c' '"\$\{1\}" .*; echo \w+\$\?' '' 'sh' 'sh' '-c' '`)
 	readOnlyPart := regexp.MustCompile(`^` + readingScript)

@@ -83,7 +83,7 @@ func (h host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, er
 	}, nil
 }
 
-// readClock returns a recent reading of the host's clock.
+// readClock returns a recent reading of the host's clock. The check of logind shares its round trip.
 func (h host) readClock(ctx context.Context) (*clock, error) {
 	if c := h.clock.Load(); c != nil && time.Since(c.readAt) < maxClockAge {
 		return c, nil
@@ -91,11 +91,12 @@ func (h host) readClock(ctx context.Context) (*clock, error) {
 	ctx, cancel := context.WithTimeout(ctx, h.settings.Timeout)
 	defer cancel()
 	// On AIX, %z prints the name of the zone instead of its offset.
-	result, err := h.Client.Run(ctx, []string{"sh", "-c", `echo "$(date "$1"),$(date -u "$1")"`, "sh", "+%Y-%m-%d %H:%M:%S"}, nil)
+	result, err := h.Client.Run(ctx, h.withLogindCheck(`echo "$(date "$1"),$(date -u "$1")"`, "+%Y-%m-%d %H:%M:%S"), nil)
 	if err != nil {
 		return nil, err
 	}
-	first, second, _ := strings.Cut(strings.TrimSpace(string(result.Stdout)), ",")
+	output := h.noteLogindCheck(string(result.Stdout))
+	first, second, _ := strings.Cut(strings.TrimSpace(output), ",")
 	local, localErr := time.Parse(time.DateTime, first)
 	utc, err := time.Parse(time.DateTime, second)
 	if localErr != nil || err != nil {

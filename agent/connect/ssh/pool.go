@@ -13,6 +13,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"golang.org/x/crypto/ssh"
@@ -87,6 +88,7 @@ type server struct {
 	endpoint          Endpoint
 	idleTime          time.Duration
 	sessions, streams chan struct{} // semaphores
+	removesIPC        atomic.Bool   // see [Client.LogoutRemovesIPC]
 
 	mu       sync.Mutex
 	conn     *connection // the latest one, which may have failed; nil at first

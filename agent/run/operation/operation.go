@@ -47,6 +47,8 @@ type Env struct {
 	// Machines names, for every configured target that is not read from a transcript, the
 	// machine that has its log. Targets on one machine take turns with steps that need much space.
 	Machines map[string]string
+	// LoginFindings returns what the latest login to a target has shown about that login itself. It may be nil.
+	LoginFindings func(mq.Target) []finding.Finding
 	// OtherTargets may be nil. No target then counts as the standby of another.
 	OtherTargets OtherTargets
 	// SameLogs must be the one that answers the gate's queries about the history. It may be nil.

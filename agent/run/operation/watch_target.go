@@ -119,6 +119,7 @@ func (e Env) nextWatch(previous record.Watch, request WatchRequest, c observe.Co
 		watch.Error = excerpt(observeErr.Error())
 	} else {
 		c.Disks = slices.Concat(c.Disks, request.LocalDisks)
+		c = e.withLogin(c, target, previous)
 		watch = withCondition(watch, c, now, request.AfterApply)
 		watch.Findings = confirmOutOfSync(watch.Findings, previous, c, request)
 	}

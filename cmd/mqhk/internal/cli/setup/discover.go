@@ -70,7 +70,7 @@ func (a *app) discoverAll(ctx context.Context, config *policies.Configuration) [
 			h.localName, _ = os.Hostname() // if it is unknown, validation asks for it
 		}
 		group.Go(func() error {
-			managers, err := service.Discover(ctx, h.block)
+			managers, err := service.Discover(ctx, h.block, a.Log)
 			for j := range managers {
 				// One flag cannot be meant to overrule the zones of several hosts.
 				if a.zone != "" && (len(a.hosts) == 1 || managers[j].Zone == "") {
