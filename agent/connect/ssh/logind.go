@@ -22,18 +22,26 @@ var logindScript = strings.Join([]string{
 	`test "$(get "" Manager UserStopDelayUSec)" = "v t 18446744073709551615" || echo ` + removesIPC, // infinity
 }, "; ")
 
-const removesIPC = "removes-ipc"
+// The lines that can precede the output of a command from withLogindCheck.
+const (
+	removesIPC    = "removes-ipc"
+	logindTimeout = "logind-timeout"
+)
 
 // withLogindCheck returns a command that runs logindScript, and then a script with the argument $1.
 // A logind or a directory service that hangs delays that script only briefly.
 func (c *Client) withLogindCheck(script, argument string) []string {
-	const check = `command -v busctl >/dev/null && timeout "$2" sh -c "$3" sh "$4" 2>/dev/null </dev/null | grep -x ` + removesIPC + `; `
+	const check = `command -v busctl >/dev/null && { timeout "$2" sh -c "$3" sh "$4" 2>/dev/null </dev/null; test $? != 124 || echo ` + logindTimeout + `; } | ` +
+		`grep -x -e ` + removesIPC + ` -e ` + logindTimeout + ` | head -n 1; `
 	limit := min(2*time.Second, c.settings.Timeout/4)
 	return []string{"sh", "-c", check + script, "sh", argument, strconv.FormatFloat(limit.Seconds(), 'f', 3, 64), logindScript, c.settings.User}
 }
 
 // noteLogindCheck takes the output of a command from withLogindCheck, and returns that of its script.
 func (c *Client) noteLogindCheck(output string) string {
+	if rest, isUnknown := strings.CutPrefix(output, logindTimeout+"\n"); isUnknown { // the last answer stays
+		return rest
+	}
 	rest, isFound := strings.CutPrefix(output, removesIPC+"\n")
 	c.server.removesIPC.Store(isFound)
 	return rest

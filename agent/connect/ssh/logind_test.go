@@ -44,7 +44,8 @@ func TestLogoutRemovesIPC(t *testing.T) {
 		{"another user logs in", programs{"id": `test "$2" = mqm && echo 1001 || echo 1002`}, "mqm", false},
 		{"no user mqm", programs{"id": `test "$2" != mqm && echo 1001`}, "", false},
 		{"no logind", programs{"busctl": fails}, "", false},
-		{"logind hangs", programs{"busctl": "exec sleep 600"}, "", false},
+		{"the defaults again", nil, "", true},
+		{"logind hangs, so that the last answer stays", programs{"busctl": "exec sleep 600"}, "", true},
 	} {
 		all := maps.Clone(harmful)
 		maps.Copy(all, test.changed)
