@@ -49,20 +49,21 @@ type retryTransport struct {
 
 func (t *retryTransport) RoundTrip(request *http.Request) (*http.Response, error) {
 	ctx := request.Context()
-	for {
+	for attempt := 1; ; attempt++ {
+		sent := time.Now()
 		response, err := t.send(request)
 		failure := failureOf(response, err)
 		if ctx.Err() != nil {
 			return response, err
 		}
-		if !t.record(failure) {
+		if !t.record(sent, failure) {
 			if giveUp, ok := ctx.Value(giveUpKey{}).(context.CancelCauseFunc); ok {
 				giveUp(gaveUpError{failure})
 			}
 			return response, err
 		}
 		// The first request asks for the bucket's region, and the client does not repeat that one.
-		if failure == nil || !request.URL.Query().Has("location") {
+		if failure == nil || attempt == maxAttempts || !request.URL.Query().Has("location") {
 			return response, err
 		}
 		if response != nil {
@@ -100,7 +101,7 @@ func (t *retryTransport) isSilent() bool {
 
 // record notes the result of a request, which is nil for a success. It returns false if the
 // request has failed and must not be repeated.
-func (t *retryTransport) record(failure error) bool {
+func (t *retryTransport) record(sent time.Time, failure error) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if failure == nil {
@@ -108,7 +109,7 @@ func (t *retryTransport) record(failure error) bool {
 		return true
 	}
 	now := time.Now()
-	if now.Sub(t.lastFailure) > outageDuration {
+	if sent.Sub(t.lastFailure) > outageDuration {
 		t.firstFailure = now
 	}
 	t.lastFailure = now
@@ -121,7 +122,8 @@ func failureOf(response *http.Response, err error) error {
 		return err
 	}
 	switch response.StatusCode {
-	case http.StatusTooManyRequests, http.StatusInternalServerError, http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
+	case http.StatusRequestTimeout, http.StatusTooManyRequests, http.StatusInternalServerError,
+		http.StatusBadGateway, http.StatusServiceUnavailable, http.StatusGatewayTimeout:
 		return minio.ErrorResponse{StatusCode: response.StatusCode, Code: http.StatusText(response.StatusCode)}
 	}
 	return nil

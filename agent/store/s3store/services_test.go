@@ -135,6 +135,19 @@ type roundTripFunc func(*http.Request) (*http.Response, error)
 
 func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
 
+// bucketOn returns a bucket that uses no network, so that it can run with a fake clock.
+func bucketOn(t *testing.T, region string, patience time.Duration, server roundTripFunc) *bucket {
+	t.Helper()
+	config := Config{Endpoint: "http://127.0.0.1", Bucket: "bucket", AccessKey: "a", SecretKey: "s"}
+	client, err := minio.NewCore("127.0.0.1", &minio.Options{
+		Creds: newCredentials(config), Region: region, MaxRetries: maxAttempts, Transport: &retryTransport{next: server, patience: patience},
+	})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return &bucket{client: client, config: config}
+}
+
 // An outage that is shorter than the patience is not noticed. A longer one costs that time once.
 func TestOutages(t *testing.T) {
 	const patience = DefaultTimeout / 2
@@ -160,14 +173,7 @@ func TestOutages(t *testing.T) {
 							}
 							return respond(r, http.StatusOK, "<ListBucketResult/>"), nil
 						})
-						config := Config{Endpoint: "http://127.0.0.1", Bucket: "bucket", AccessKey: "a", SecretKey: "s"}
-						client, err := minio.NewCore("127.0.0.1", &minio.Options{
-							Creds: newCredentials(config), Region: region, MaxRetries: maxAttempts, Transport: &retryTransport{next: server, patience: patience},
-						})
-						if err != nil {
-							t.Fatal(err)
-						}
-						s := &Store{bucket: &bucket{client: client, config: config}}
+						s := &Store{bucket: bucketOn(t, region, patience, server)}
 						for range 5 {
 							if err := s.Ping(t.Context()); (err == nil) != (outage < patience) {
 								t.Errorf("after %s: got %v", time.Since(start), err)
@@ -185,6 +191,22 @@ func TestOutages(t *testing.T) {
 			}
 		}
 	}
+}
+
+// A timeout that is longer than an outage is remembered must not renew the patience.
+func TestStalledWriteIsRepeatedOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const timeout = 2 * time.Minute
+		requests := 0
+		b := bucketOn(t, "eu-west-1", timeout/2, func(*http.Request) (*http.Response, error) {
+			requests++
+			time.Sleep(timeout)
+			return nil, os.ErrDeadlineExceeded
+		})
+		if err := b.Delete(t.Context(), "a"); err == nil || requests != 2 {
+			t.Errorf("got %v after %d requests, want an error after 2", err, requests)
+		}
+	})
 }
 
 // Without max-keys, older releases of SeaweedFS send 10,000 objects (maxObjectListSizeLimit).
