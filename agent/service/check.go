@@ -48,7 +48,8 @@ func (r CheckReport) Failed() bool {
 }
 
 // CheckTargets tests whether the data, authorities and directories that the configured tasks
-// require are available. It changes nothing. user is an optional IBM i profile in an estate.
+// require are available. It changes nothing but its own probe object in a bucket. user is an optional
+// IBM i profile in an estate.
 func (s *Service) CheckTargets(ctx context.Context, source Source, patterns []string, user string) (CheckReport, error) {
 	result := CheckReport{Schema: "mqhk.check/v1"}
 	if user != "" && source.Estate == "" {

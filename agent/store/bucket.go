@@ -72,12 +72,13 @@ type bucketStorage struct {
 	mu         sync.Mutex
 	manifests  map[Object][]byte // a cache, because a run lists the store several times
 	cacheBytes int
-	offline    map[Object]bool // of the objects that may be offline, and have been tried
+
+	offline offlineCache
 }
 
 func newBucketStorage(bucket Bucket) *bucketStorage {
 	noLock := func(context.Context, string) (func() error, error) { return func() error { return nil }, nil }
-	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock), manifests: map[Object][]byte{}, offline: map[Object]bool{}}
+	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock), manifests: map[Object][]byte{}}
 }
 
 func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, error) {

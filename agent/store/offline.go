@@ -3,8 +3,8 @@ package store
 import (
 	"context"
 	"errors"
-	"io/fs"
 	"sync"
+	"time"
 
 	"golang.org/x/sync/errgroup"
 
@@ -40,25 +40,47 @@ func (l *bucketListing) findOffline(ctx context.Context, names []string) (map[st
 	return offline, err
 }
 
-// isOffline asks the bucket once for each object, because a run lists the store several times.
+// offlineCacheTime is for how long the answer about an object is reused, because a run lists the store
+// several times. An agent keeps its stores, and a retrieval or its expiry does not show in a listing.
+const offlineCacheTime = time.Minute
+
+// offlineCache has the objects that were tried since a certain time.
+type offlineCache struct {
+	mu      sync.Mutex
+	since   time.Time
+	objects map[Object]bool
+}
+
+func (c *offlineCache) get(object Object) (isOffline, isKnown bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if time.Since(c.since) > offlineCacheTime {
+		c.since = time.Now()
+		c.objects = map[Object]bool{}
+	}
+	isOffline, isKnown = c.objects[object]
+	return isOffline, isKnown
+}
+
+func (c *offlineCache) set(object Object, isOffline bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.objects[object] = isOffline
+}
+
+// isOffline tries to open an object. Any refusal counts, so that one object cannot fail a listing.
 func (b *bucketStorage) isOffline(ctx context.Context, object Object) (bool, error) {
-	b.mu.Lock()
-	isOffline, isKnown := b.offline[object]
-	b.mu.Unlock()
-	if isKnown {
+	if isOffline, isKnown := b.offline.get(object); isKnown {
 		return isOffline, nil
 	}
 	body, _, err := b.bucket.Get(ctx, object.Key)
-	stall.Progress(ctx)
-	switch {
-	case err == nil:
-		_ = body.Close() // the response has shown that it can be read
-	case !errors.Is(err, ErrOffline) && !errors.Is(err, fs.ErrNotExist):
+	if err != nil && (ctx.Err() != nil || errors.Is(err, stall.ErrHung)) { // it says nothing about the object
 		return false, err
 	}
-	isOffline = errors.Is(err, ErrOffline)
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	b.offline[object] = isOffline
-	return isOffline, nil
+	stall.Progress(ctx)
+	if err == nil {
+		_ = body.Close() // the response has shown that it can be read
+	}
+	b.offline.set(object, err != nil)
+	return err != nil, nil
 }

@@ -38,6 +38,7 @@ type CopyRange struct {
 	Verified     time.Time `json:"verified,omitzero"` // the oldest of the last verifications; zero if a copy has none
 	DeleteAfter  time.Time `json:"delete_after,omitzero"`
 	Problem      string    `json:"problem,omitempty"`
+	Offline      bool      `json:"offline,omitempty"`
 	Unidentified bool      `json:"unidentified,omitempty"` // nothing shows that they are of this queue manager
 }
 
@@ -115,6 +116,7 @@ func newCopyRange(copies []Copy) CopyRange {
 		Verified:    first.lastVerified(),
 		DeleteAfter: first.DeleteAfter,
 		Problem:     first.Problem,
+		Offline:     first.Offline,
 	}
 	for _, c := range copies {
 		r.Bytes += c.Bytes

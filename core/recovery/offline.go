@@ -42,7 +42,7 @@ func (d *decider) checkOffline() {
 	}
 }
 
-// neededOfflineCopies returns, by store, the needed segments whose copy is offline.
+// neededOfflineCopies returns, by store, the needed or held segments whose copy is offline.
 func (d *decider) neededOfflineCopies() map[string]segmentSummary {
 	stores := map[SegmentID][]string{}
 	for _, c := range d.Copies {
@@ -53,9 +53,10 @@ func (d *decider) neededOfflineCopies() map[string]segmentSummary {
 	if len(stores) == 0 {
 		return nil
 	}
+	isHold := func(kind RangeKind) bool { return kind == Hold }
 	offline := map[string]segmentSummary{}
 	for i, s := range d.Segments {
-		if !d.isNeeded(i) {
+		if len(stores[s.ID]) == 0 || !d.isNeeded(i) && len(d.rangesCovering(i, isHold)) == 0 {
 			continue
 		}
 		for _, store := range stores[s.ID] {

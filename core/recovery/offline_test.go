@@ -9,8 +9,8 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 )
 
-// Offline copies are compared with the same copies online. Whatever a decision then removes, in
-// the store's care or not, no recovery point may need it. Without a needed one, nothing changes.
+// A decision with offline copies is compared with the one for the same copies online. If a needed or
+// held copy is offline, needed log does not move to that store. Nothing else changes.
 func TestOfflineCopies(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		online := drawInventory(t)
@@ -22,6 +22,9 @@ func TestOfflineCopies(t *testing.T) {
 		isNeeded := func(s Segment) bool {
 			return slices.ContainsFunc(online.Required, func(r RequiredRange) bool { return r.Kind != Hold && r.From <= s.To })
 		}
+		isRequired := func(s Segment) bool {
+			return slices.ContainsFunc(online.Required, func(r RequiredRange) bool { return r.From <= s.To })
+		}
 		offline := online
 		offline.Copies = slices.Clone(online.Copies)
 		hasNeeded := false
@@ -29,7 +32,7 @@ func TestOfflineCopies(t *testing.T) {
 		for i, c := range offline.Copies {
 			offline.Copies[i].Offline = oneIn(t, 2, "offline")
 			segment := online.Segments[slices.IndexFunc(online.Segments, func(s Segment) bool { return s.ID == c.Segment })]
-			hasNeeded = hasNeeded || c.Verified && offline.Copies[i].Offline && isNeeded(segment)
+			hasNeeded = hasNeeded || c.Verified && offline.Copies[i].Offline && isRequired(segment)
 			hasCopy[c.Segment] = c.Verified
 		}
 		before := Decide([]Inventory{online}, rule)
@@ -47,6 +50,26 @@ func TestOfflineCopies(t *testing.T) {
 			isBehind = isBehind || mustStay && online.Ordered
 			if mustStay && is.Kind != Defer || !mustStay && !isBehind && is != was {
 				t.Fatalf("%s: got %v, and %v with all copies online", s.ID, is, was)
+			}
+		}
+	})
+}
+
+// Once a store has that finding, no log of the recovery window moves there either.
+func TestOfflineCopiesKeepWindow(t *testing.T) {
+	rapid.Check(t, func(t *rapid.T) {
+		inv := drawInventory(t)
+		for i := range inv.Copies {
+			inv.Copies[i].Offline = true
+		}
+		rule := drawRule(t)
+		rule.Store = "vault"
+		decision := Decide([]Inventory{inv}, rule)
+		for i, v := range decision.Managers[0].Verdicts {
+			reliesOnCopy := v.Kind.Deletes() && v.Reason == "in-store"
+			movesWindow := v.Kind == ArchiveDelete && v.Reason == ReasonWindow
+			if reliesOnCopy || movesWindow && finding.Has(decision.Findings, finding.CopyOffline) {
+				t.Fatalf("%s: got %v", inv.Segments[i].ID, v)
 			}
 		}
 	})

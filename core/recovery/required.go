@@ -229,7 +229,7 @@ func (d *decider) keepNeeded() {
 func (d *decider) absentVerdict(i int) Verdict {
 	if s := &d.Segments[i]; i < d.firstNeeded && d.recoveryWindow.includes(s) {
 		if c, ok := d.copies[s.ID]; ok {
-			return Verdict{Archived, ReasonWindow, "in store " + c.Store + "; restore it before you roll a backup forward"}
+			return Verdict{Archived, ReasonWindow, c.howToRestore() + " before you roll a backup forward"}
 		}
 		return Verdict{Keep, "absent", "not on the system"} // checkWindow knows whether that is a loss
 	}
@@ -243,15 +243,19 @@ func (d *decider) absentVerdict(i int) Verdict {
 		return Verdict{Keep, "absent", "not on the system; the same entries are in " + other.String()}
 	}
 	if c, ok := d.copies[d.Segments[i].ID]; ok {
-		if c.Offline {
-			return Verdict{Archived, "in-store", "offline in store " + c.Store + "; retrieve it, and then restore it before a recovery that needs it"}
-		}
-		return Verdict{Archived, "in-store", "in store " + c.Store + "; restore it before a recovery that needs it"}
+		return Verdict{Archived, "in-store", c.howToRestore() + " before a recovery that needs it"}
 	}
 	if d.copiesUnknown {
 		return Verdict{Keep, Reason(finding.StoreUnreadable), "needed and not on the system; a store is missing or unreadable"}
 	}
 	return Verdict{Lost, Reason(finding.SegmentMissing), "needed, but neither on the system nor in a store"}
+}
+
+func (c Copy) howToRestore() string {
+	if c.Offline {
+		return "offline in store " + c.Store + "; retrieve and restore it"
+	}
+	return "in store " + c.Store + "; restore it"
 }
 
 // verdictSpan is a verdict that applies to consecutive segments. It ends where the next

@@ -83,7 +83,6 @@ func (b *backup) planSave(ctx context.Context, request sdk.Request) {
 	switch previous, err := b.readPrevious(ctx, request.Store); {
 	case err != nil:
 		f := finding.ForTarget(b.target.Name, finding.StoreUnreadable, "changes to the configuration are unknown, because its last version cannot be read: %v", err)
-		f.BlocksDeletion = false // the task of the log reads the store itself
 		b.report(f.WithRemedy("If that version is lost or damaged, `mqhk run --apply --target {target}` saves a new one. " +
 			"Otherwise correct the cause that the message names, and run `mqhk run --target {target}`."))
 		reason = "last version unreadable"

@@ -359,7 +359,10 @@ func (s *segments) verifyCopy(ctx context.Context, snap snapshot.Snapshot, id re
 	}
 	copyCtx, cancel := copyContext(ctx, archiveTimeout)
 	defer cancel()
-	err := backend.Verify(copyCtx, stored)
+	var err error
+	if !stored.Offline || !snap.NeedOf(stored).Obsolete { // a copy that nothing needs may stay offline
+		err = backend.Verify(copyCtx, stored)
+	}
 	if err == nil && snap.SegmentsAreFiles() {
 		err = s.Env.CompareWithCopy(copyCtx, s.writer, stored)
 	}

@@ -164,16 +164,21 @@ func (snap Snapshot) HasCopy(id recovery.SegmentID) bool {
 	return ok
 }
 
-// VerifiedCopy returns a verified copy of the segment.
+// VerifiedCopy returns a verified copy of the segment. It is offline only if there is no other.
 func (snap Snapshot) VerifiedCopy(id recovery.SegmentID) (recovery.Copy, bool) {
+	var offline recovery.Copy
 	for _, inv := range snap.Inventories {
 		for _, c := range inv.Copies {
-			if c.Segment == id && c.Verified {
+			switch {
+			case c.Segment != id || !c.Verified:
+			case c.Offline:
+				offline = c
+			default:
 				return c, true
 			}
 		}
 	}
-	return recovery.Copy{}, false
+	return offline, offline.Verified
 }
 
 // Baseline is what identifies the log of a snapshot, for [Discontinuity]. Its size does not
