@@ -94,6 +94,8 @@ func (w *Window) confirmedBy(findings []finding.Finding) *Window {
 			return UnconfirmedWindow(w.Length(), "the log is damaged; see the finding "+string(f.Code))
 		case f.Code == finding.NoRoomToRestore && f.PreventsRecovery():
 			return UnconfirmedWindow(w.Length(), "the needed log does not fit on the disk; see the finding "+string(f.Code))
+		case f.Code == finding.CopyOffline:
+			return UnconfirmedWindow(w.Length(), "needed copies are offline; see the finding "+string(f.Code))
 		case IsStoreFailure(f):
 			return UnconfirmedWindow(w.Length(), "an operation on a store has failed")
 		}

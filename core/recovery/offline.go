@@ -25,7 +25,7 @@ func (d *decider) checkOffline() {
 	}
 	for _, store := range slices.Sorted(maps.Keys(offline)) {
 		f := finding.New(finding.CopyOffline, "%s: %s needed, but offline in store %s, probably because of a lifecycle rule of the bucket; "+
-			"a restore would fail, and no more needed log moves to that store", d.QueueManager, offline[store], store)
+			"a restore from that store would fail, and no more needed log moves there", d.QueueManager, offline[store], store)
 		d.findings = append(d.findings, f.About(store).WithMeasurement(float64(offline[store].count), finding.Count))
 	}
 	isBehind := false
@@ -36,7 +36,7 @@ func (d *decider) checkOffline() {
 		store := cmp.Or(d.copies[d.Segments[i].ID].Store, d.rule.Store)
 		_, movesOffline := offline[store]
 		if isBehind || d.isNeeded(i) && (movesOffline || store == "") {
-			d.deferForStore(i, Verdict{Defer, Reason(finding.CopyOffline), "kept on the system while needed copies are offline"})
+			d.verdicts[i] = Verdict{Defer, Reason(finding.CopyOffline), "kept on the system while needed copies are offline"}
 			isBehind = d.Ordered
 		}
 	}

@@ -182,9 +182,6 @@ func (r Request) storeObstacles(ctx context.Context, store storecheck.Checker, l
 	if finding.Has(r.Findings, finding.StoreUnreadable) {
 		return []string{"a store cannot be read; correct the cause that the finding store-unreadable names"}
 	}
-	if len(finding.Select(r.Findings, []finding.Subject{{Code: finding.CopyOffline, Object: store.Task.Store}})) > 0 {
-		return []string{"needed copies in store " + store.Task.Store + " are offline; follow the remedy of the finding copy-offline"}
-	}
 	if obstacles := store.Obstacles(ctx, logPath); len(obstacles) > 0 {
 		return obstacles
 	}
