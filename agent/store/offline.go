@@ -42,7 +42,7 @@ func (l *bucketListing) findOffline(ctx context.Context, names []string) (map[st
 
 // offlineCacheTime is for how long the answer about an object is reused, because a run lists the store
 // several times. An agent keeps its stores, and a retrieval or its expiry does not show in a listing.
-const offlineCacheTime = time.Minute
+const offlineCacheTime = 30 * time.Second
 
 // offlineCache has the objects that were tried since a certain time.
 type offlineCache struct {
