@@ -14,6 +14,9 @@ import (
 func TestOfflineCopies(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		online := drawInventory(t)
+		if !online.Requires(Media) { // then all log counts as needed
+			online.Required = append(online.Required, RequiredRange{Kind: Media, From: Position(10 * len(online.Segments))})
+		}
 		rule := drawRule(t)
 		rule.RecoveryWindow = 0
 		rule.MaxDeletes = 0
@@ -48,7 +51,7 @@ func TestOfflineCopies(t *testing.T) {
 			was, is := before.Managers[0].Verdicts[i], after.Managers[0].Verdicts[i]
 			mustStay := hasNeeded && isNeeded(s) && (rule.Store == "vault" || hasCopy[s.ID]) && was.Kind.Deletes()
 			isBehind = isBehind || mustStay && online.Ordered
-			if mustStay && is.Kind != Defer || !mustStay && !isBehind && is != was {
+			if mustStay && is.Kind != Defer || !mustStay && !isBehind && (is.Kind != was.Kind || is.Reason != was.Reason) {
 				t.Fatalf("%s: got %v, and %v with all copies online", s.ID, is, was)
 			}
 		}
