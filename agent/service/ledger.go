@@ -66,7 +66,7 @@ func (s *Service) OpenLedger(ctx context.Context) (*ledger.Ledger, error) {
 		return nil, err
 	}
 	for _, f := range s.networkLedgerFindings() { // a site with only cron may never look at the status
-		s.Log.Warn(f.Message, "remedy", f.Remedy)
+		s.Log.Warn("the ledger is not on a local disk", "err", f.Message, "remedy", f.Remedy)
 	}
 	l, err := ledger.Open(ctx, dir, options)
 	return l, ClassifyLedgerError(err)

@@ -191,7 +191,7 @@ func (u *upload) Write(p []byte) (int, error) {
 
 func (u *upload) sendPart() error {
 	if u.id == "" {
-		u.abortStale()
+		u.abortStale(u.ctx)
 		id, err := u.client.NewMultipartUpload(u.ctx, u.config.Bucket, u.key, u.writeOptions(condition{}))
 		if err != nil {
 			return err
@@ -211,13 +211,13 @@ func (u *upload) sendPart() error {
 }
 
 // abortStale aborts the uploads that earlier attempts left unfinished.
-func (u *upload) abortStale() {
-	ctx, cancel := withRetryLimit(u.ctx)
+func (u *upload) abortStale(ctx context.Context) {
+	listCtx, cancel := withRetryLimit(ctx)
 	defer cancel()
-	stale, _ := u.client.ListMultipartUploads(ctx, u.config.Bucket, u.stalePrefix, "", "", "", 0)
+	stale, _ := u.client.ListMultipartUploads(listCtx, u.config.Bucket, u.stalePrefix, "", "", "", 0)
 	for _, other := range stale.Uploads {
 		if strings.HasPrefix(other.Key, u.stalePrefix) {
-			u.abort(u.ctx, other.Key, other.UploadID)
+			u.abort(ctx, other.Key, other.UploadID)
 		}
 	}
 }
