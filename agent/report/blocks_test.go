@@ -15,11 +15,11 @@ func TestBlocksOnlyLogOfItsOwnTask(t *testing.T) {
 		plans []record.Target
 		want  bool
 	}{
-		"a backup":         {[]record.Target{{}, {NoLog: true, Findings: has}}, true},
-		"a script":         {[]record.Target{{}, {Script: "check.sh", Findings: has}}, true},
-		"the log":          {[]record.Target{{Findings: has}, {NoLog: true}}, false},
-		"both":             {[]record.Target{{NoLog: true, Findings: has}, {Findings: has}}, false},
-		"only their watch": {[]record.Target{{}, {NoLog: true}}, false},
+		"a backup":         {[]record.Target{{Strategy: "conservative"}, {Findings: has}}, true},
+		"a script":         {[]record.Target{{Strategy: "conservative"}, {Script: "check.sh", Findings: has}}, true},
+		"the log":          {[]record.Target{{Strategy: "conservative", Findings: has}, {}}, false},
+		"both":             {[]record.Target{{Findings: has}, {Strategy: "conservative", Findings: has}}, false},
+		"only their watch": {[]record.Target{{Strategy: "conservative"}, {}}, false},
 	} {
 		if got := isOnlyOfOtherTasks(f, test.plans); got != test.want {
 			t.Errorf("%s: got %t", name, got)

@@ -193,7 +193,7 @@ func isOnlyOfOtherTasks(f finding.Finding, plans []record.Target) bool {
 		if !slices.ContainsFunc(p.Findings, func(other finding.Finding) bool { return other.Subject() == f.Subject() }) {
 			continue
 		}
-		if p.Script == "" && !p.HasNoLog() {
+		if p.Script == "" && p.Strategy != "" {
 			return false
 		}
 		isReported = true
@@ -218,7 +218,9 @@ func groupProblems(targets ...target) (problems []problem) {
 				if len(t.rows) > 1 && slices.ContainsFunc(t.rows, func(other result) bool { return !slices.Contains(other.health.Findings, f) }) {
 					name = r.label()
 				}
-				f.BlocksDeletion = f.BlocksDeletion && !isOnlyOfOtherTasks(f, r.plans)
+				if f.Severity > finding.Info && isOnlyOfOtherTasks(f, r.plans) { // a notice that blocks explains an idle run
+					f.BlocksDeletion = false
+				}
 				f.Message = f.Text(t.name)
 				all = append(all, located{f, name, isBlocked})
 			}

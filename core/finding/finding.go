@@ -186,6 +186,11 @@ func (f Finding) IsBlockingFault() bool {
 	return f.BlocksDeletion && (f.Severity == Critical || f.Code == ResponseInvalid)
 }
 
+// isFailedRead reports whether f says that a run could not read needed copies. It then counts them.
+func (f Finding) isFailedRead() bool {
+	return (f.Code == CopyDamaged || f.Code == StoreUnreadable) && f.Measurement.Value > 0
+}
+
 // NeedsApply reports whether a dry run would miss f, if an apply has found it. Only an apply
 // performs actions, and reads the content of segments and copies.
 func (f Finding) NeedsApply() bool {
@@ -193,7 +198,7 @@ func (f Finding) NeedsApply() bool {
 	case SegmentDamaged, StoreUnreadable: // what a listing shows is about the whole target
 		return f.Object != "" && f.Object != UnneededLog
 	case CopyDamaged:
-		return f.Severity == Critical
+		return f.BlocksDeletion || f.isFailedRead()
 	case NotChecked:
 		return f.Object == Copies
 	case LogFull:

@@ -96,6 +96,8 @@ func (f Finding) MayPreventRecovery() bool {
 	switch {
 	case f.BlocksDeletion && f.Severity > Info:
 		return !f.Code.Has(BlocksAsPrecaution)
+	case f.isFailedRead():
+		return true
 	case f.Code == TaskFailed: // that of a task counts through the task's answer
 		return f.Object == Watch
 	case f.Object == Rollback: // the log has room again

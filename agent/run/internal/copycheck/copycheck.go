@@ -344,7 +344,8 @@ func (c Checker) readCopies(ctx context.Context, due []store.Entry, read func(st
 			f = finding.New(finding.CopyDamaged, "%s", f.Message)
 		}
 		// Copies are read after the deletions. If a lost copy blocks the next run, segment-missing says so.
-		findings = append(findings, f.NonBlocking().WithSeverity(finding.Critical).About(name))
+		f = f.NonBlocking().WithSeverity(finding.Critical)
+		findings = append(findings, f.About(name).WithMeasurement(float64(len(errs)), finding.Count))
 	}
 	return findings
 }
