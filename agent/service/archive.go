@@ -265,7 +265,7 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	options.Env = sess.RunOptions(mode).Env
 	options.Target = sess.target
 	options.OmittedStore = sess.Config.OmittedStore
-	results, err := restore.Run(ctx, options)
+	results, err := restore.Run(options.RememberCopies(ctx), options)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, InvalidError(err)
 	}
@@ -318,7 +318,7 @@ func (s *Service) exportSegments(ctx context.Context, r RestoreRequest, options 
 	options.Env = sess.RunOptions(connect.Plan).Env
 	options.OmittedStore = sess.Config.OmittedStore
 
-	results, err := restore.Export(ctx, options, r.To, r.DryRun)
+	results, err := restore.Export(options.RememberCopies(ctx), options, r.To, r.DryRun)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) || errors.Is(err, restore.ErrBadDirectory) {
 		return results, InvalidError(err)
 	}

@@ -115,7 +115,7 @@ func (s *Service) Run(ctx context.Context, request RunRequest) (record.Record, e
 	options.SavedPlan = savedPlan
 	options.LeaseDuration = request.Lease
 
-	ctx, endGrace := operation.WithGrace(ctx)
+	ctx, endGrace := operation.WithGrace(options.RememberCopies(ctx)) // the prunes list the same copies
 	stopWaiting := context.AfterFunc(ctx, func() { time.AfterFunc(operation.GracePeriod, endGrace) })
 	defer stopWaiting()
 	runCtx, cancel := withRunTimeout(ctx, longestTimeout(sess.Policies))

@@ -304,6 +304,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			ReadsStore:    s.readsSegmentsIn,
 			StoreUsers:    s.storeUsers,
 			StateStore:    state.StateStore,
+			CacheDir:      s.cacheDir(),
 			Stores:        s.storeInfos,
 			Machines:      map[string]string{},
 			LoginFindings: s.loginFindings,

@@ -13,9 +13,7 @@ import (
 	"path"
 	"slices"
 	"strings"
-	"sync"
-
-	"golang.org/x/sync/errgroup"
+	"time"
 
 	"github.com/mqhk/mqhk/core/disk"
 )
@@ -46,18 +44,13 @@ type Bucket interface {
 
 // Object describes an object in a [Bucket].
 type Object struct {
-	Key     string
-	Size    int64
-	Version string // changes when the content changes
+	Key      string
+	Size     int64
+	Version  string // changes when the content changes
+	Modified time.Time
 	// MayBeOffline means that the storage class may require a retrieval before Get works.
 	MayBeOffline bool
 }
-
-const (
-	maxConcurrentGets = 16       // manifests that one listing fetches at a time
-	maxCacheBytes     = 32 << 20 // about 20,000 manifests
-	maxPrefetchBytes  = 64 << 10 // a larger manifest is neither prefetched nor cached
-)
 
 // bucketStorage is the [storage] in a [Bucket].
 //
@@ -69,16 +62,12 @@ type bucketStorage struct {
 	bucket Bucket
 	locks  *lockManager // excludes only the goroutines of this process
 
-	mu         sync.Mutex
-	manifests  map[Object][]byte // a cache, because a run lists the store several times
-	cacheBytes int
-
 	offline offlineCache
 }
 
 func newBucketStorage(bucket Bucket) *bucketStorage {
 	noLock := func(context.Context, string) (func() error, error) { return func() error { return nil }, nil }
-	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock), manifests: map[Object][]byte{}}
+	return &bucketStorage{bucket: bucket, locks: newLockManager(noLock)}
 }
 
 func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, error) {
@@ -131,84 +120,7 @@ func (b *bucketStorage) list(ctx context.Context, dir, from string) ([]string, l
 		names = append(names, path.Base(key))
 	}
 	slices.Sort(names)
-	return slices.Compact(names), &bucketListing{storage: b, objects: objects}, nil
-}
-
-func (b *bucketStorage) cachedManifest(ctx context.Context, object Object) ([]byte, error) {
-	b.mu.Lock()
-	text, ok := b.manifests[object]
-	b.mu.Unlock()
-	if ok {
-		return text, nil
-	}
-	text, err := b.readManifest(ctx, object.Key)
-	if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBadManifest) || errors.Is(err, ErrOffline) || len(text) > maxPrefetchBytes {
-		return nil, nil // read again, and reported, in its turn
-	}
-	if err != nil || object.Version == "" {
-		return text, err
-	}
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if _, isCached := b.manifests[object]; !isCached {
-		b.manifests[object] = text
-		b.cacheBytes += cachedSize(object, text)
-	}
-	for other, otherText := range b.manifests { // evict random entries
-		if b.cacheBytes <= maxCacheBytes {
-			break
-		}
-		delete(b.manifests, other)
-		b.cacheBytes -= cachedSize(other, otherText)
-	}
-	return text, nil
-}
-
-func cachedSize(object Object, text []byte) int {
-	return len(object.Key) + len(object.Version) + cap(text)
-}
-
-// bucketListing is the [listing] of one directory of a bucket. A listing is not atomic, so
-// it asks the bucket about anything that it lacks.
-type bucketListing struct {
-	storage   *bucketStorage
-	objects   map[string]Object
-	manifests map[string][]byte
-}
-
-func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
-	l.manifests = make(map[string][]byte, len(names))
-	var mu sync.Mutex
-	group, ctx := errgroup.WithContext(ctx)
-	group.SetLimit(maxConcurrentGets)
-	for _, name := range names {
-		object, isListed := l.objects[name]
-		if !isListed || object.Size > maxPrefetchBytes {
-			continue
-		}
-		group.Go(func() error {
-			text, err := l.storage.cachedManifest(ctx, object)
-			mu.Lock()
-			defer mu.Unlock()
-			l.manifests[name] = text
-			return err
-		})
-	}
-	return group.Wait()
-}
-
-func (l *bucketListing) readManifest(ctx context.Context, name string) ([]byte, error) {
-	if text := l.manifests[name]; text != nil {
-		return text, nil
-	}
-	return l.storage.readManifest(ctx, name)
-}
-
-func (l *bucketListing) size(ctx context.Context, name string) (int64, error) {
-	if object, ok := l.objects[name]; ok {
-		return object.Size, nil
-	}
-	return l.storage.size(ctx, name)
+	return slices.Compact(names), &bucketListing{storage: b, dir: dir, from: from, objects: objects}, nil
 }
 
 // checkExists misses no directory: that ends with its last object, and a bucket cannot be

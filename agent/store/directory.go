@@ -92,12 +92,8 @@ func (d *directory) list(ctx context.Context, dir, from string) ([]string, listi
 	}
 	// No name in a store begins with a dot. A file server or its client adds such files, and may name them after a copy.
 	names = slices.DeleteFunc(names, func(name string) bool { return strings.HasPrefix(name, ".") })
-	return names, d, err
+	return names, &directoryListing{directory: d, dir: dir}, err
 }
-
-func (*directory) prefetch(context.Context, []string) error { return nil }
-
-func (*directory) findOffline(context.Context, []string) (map[string]bool, error) { return nil, nil }
 
 func (d *directory) checkExists(ctx context.Context, dir string) error {
 	_, err := lookUp(ctx, d, func(fsys.FS) (struct{}, error) { return struct{}{}, d.findMissing(dir) })

@@ -80,12 +80,6 @@ type readCloser struct {
 	io.Closer
 }
 
-// stat returns an error if the content is missing or has the wrong size. It does not read it.
-func (fileBackend) stat(ctx context.Context, files index, m Manifest) error {
-	size, err := files.size(ctx, m.contentPath())
-	return checkStoredSize(m, size, err)
-}
-
 // checkStoredSize interprets the result of opening the content file of m.
 func checkStoredSize(m Manifest, size int64, err error) error {
 	switch {

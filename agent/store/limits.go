@@ -21,11 +21,12 @@ const (
 
 // Limits on the listing of one directory.
 const (
-	maxNames       = 250_000 // a copy has two
-	maxNameBytes   = 32 << 20
-	maxListErrors  = 100
-	maxListingTime = 30 * time.Minute
-	listBatch      = 128 // manifests that are fetched, and compared with the ledger, at a time
+	maxNames         = 250_000 // a copy has two
+	maxNameBytes     = 32 << 20
+	maxListErrors    = 100
+	maxListingTime   = 30 * time.Minute
+	listBatch        = 128      // manifests that are fetched, and compared with the ledger, at a time
+	maxPrefetchBytes = 64 << 10 // a larger manifest is read alone
 	// Manifests without a valid HMAC may together exceed the usual size by maxExcessBytes.
 	usualManifestBytes = 2 << 10
 	maxExcessBytes     = 32 << 20

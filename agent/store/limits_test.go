@@ -30,6 +30,8 @@ type lyingBucket struct {
 	content func(Manifest) io.Reader
 }
 
+func (lyingBucket) Location() string { return "liar" }
+
 func plantedManifest(number int) Manifest {
 	return Manifest{QueueManager: "QM1", Segment: fmt.Sprintf("S%07d.LOG", number), Form: Plain, Bytes: 1, SHA256: digestOf(nil)}
 }

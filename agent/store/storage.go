@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -47,10 +48,21 @@ type index interface {
 // listing is the index of one directory.
 type listing interface {
 	index
+	// states returns the state of each named file, without reading it.
+	states(ctx context.Context, names []string) ([]fileState, error)
 	// prefetch announces the manifests that are read next.
 	prefetch(ctx context.Context, names []string) error
 	// findOffline reports for which of the named files a read would fail with ErrOffline.
 	findOffline(ctx context.Context, names []string) (map[string]bool, error)
+	// end is called after the last read.
+	end(ctx context.Context)
+}
+
+// fileState changes when a file is written. It is zero if there is no such file, or if that is unknown.
+type fileState struct {
+	size     int64
+	modified int64 // in nanoseconds
+	version  string
 }
 
 // lockedSegment changes the files of one segment.
@@ -79,8 +91,9 @@ func readManifestFile(f storedFile) ([]byte, error) {
 	if f.size > maxManifestBytes {
 		return nil, errors.Join(fmt.Errorf("%w: it has %d bytes, more than %d", ErrBadManifest, f.size, maxManifestBytes), f.Close())
 	}
-	text, err := io.ReadAll(io.LimitReader(f, maxManifestBytes))
-	return text, errors.Join(err, f.Close())
+	text := bytes.NewBuffer(make([]byte, 0, max(f.size, 0)+bytes.MinRead))
+	_, err := text.ReadFrom(io.LimitReader(f, maxManifestBytes))
+	return text.Bytes(), errors.Join(err, f.Close())
 }
 
 // loadManifest reads a manifest and checks that the file name matches the segment that

@@ -84,7 +84,7 @@ func AdoptionAdvice(store string) string {
 }
 
 // compareWithLedger sets the field ledger of manifests of one queue manager.
-func (r *Repository) compareWithLedger(ctx context.Context, checked []checkedManifest) error {
+func (r *Repository) compareWithLedger(ctx context.Context, checked ...*checkedManifest) error {
 	if r.ledger == nil || len(checked) == 0 {
 		return nil
 	}
@@ -108,6 +108,7 @@ func (r *Repository) commit(ctx context.Context, segment lockedSegment, m Manife
 	if err != nil {
 		return err
 	}
+	defer memoryOf(ctx).forget(r.storage, m.Path())
 	if err := segment.writeManifest(ctx, text); err != nil {
 		return err
 	}
@@ -130,6 +131,7 @@ func (r *Repository) rewrite(ctx context.Context, segment lockedSegment, m check
 	if err != nil {
 		return err
 	}
+	defer memoryOf(ctx).forget(r.storage, m.Path())
 	return segment.writeManifest(ctx, text)
 }
 

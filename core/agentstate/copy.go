@@ -3,6 +3,7 @@ package agentstate
 import (
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -35,7 +36,9 @@ func DecodeCopies(queueManager string, body []byte, checkName func(recovery.Segm
 	if err != nil {
 		return nil, []error{err}
 	}
-	for _, row := range table.Rows() {
+	rows := table.Rows()
+	copies = slices.Grow(copies, len(rows))
+	for _, row := range rows {
 		if manager, ok := row.Get("QUEUE_MANAGER"); ok && manager != queueManager {
 			continue
 		}

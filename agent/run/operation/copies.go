@@ -30,6 +30,11 @@ func (f StoreFilter) Selects(ctx context.Context, target mq.Target, name string)
 	return f == nil || f(ctx, target, name)
 }
 
+// RememberCopies returns the context for one operation; see [store.Remember]. Only an apply writes the cache.
+func (e Env) RememberCopies(ctx context.Context) context.Context {
+	return store.Remember(ctx, store.CacheConfig{Dir: e.CacheDir, IsWritable: e.Gate.Mode() == connect.Apply})
+}
+
 // StoresOf returns the sorted names of the stores that a target reads.
 func (e Env) StoresOf(ctx context.Context, target mq.Target) []string {
 	names := slices.Sorted(maps.Keys(e.Backends))
@@ -81,9 +86,13 @@ func (e Env) EntriesFrom(ctx context.Context, target mq.Target, extent string) i
 
 // MarkedButNeeded returns the copies that a prune has marked although snap requires them.
 func (e Env) MarkedButNeeded(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
-	return slices.DeleteFunc(e.CopiesFrom(ctx, target, snap.FirstCopy), func(entry store.Entry) bool {
-		return !IsMarkedButNeeded(entry, snap)
-	})
+	var marked []store.Entry
+	for entry := range e.EntriesFrom(ctx, target, snap.FirstCopy) {
+		if IsMarkedButNeeded(entry, snap) {
+			marked = append(marked, entry)
+		}
+	}
+	return marked
 }
 
 // IsMarkedButNeeded is the condition of [Env.MarkedButNeeded].

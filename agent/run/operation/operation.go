@@ -66,6 +66,8 @@ type Env struct {
 	StoreUsers func(ctx context.Context, store string) []string
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
+	// CacheDir is for the manifests of buckets. It may be empty.
+	CacheDir string
 
 	Log          *slog.Logger
 	Now          func() time.Time

@@ -111,6 +111,7 @@ func Run(ctx context.Context, opts Options) ([]Decision, error) {
 	if drivers.TraitsOf(opts.Target.Platform).Migrates {
 		return nil, fmt.Errorf("pruning the copies of %s: %w", opts.Target, connect.ErrNoStores)
 	}
+	ctx = opts.RememberCopies(ctx)
 	p := &opts
 	if p.Record == nil {
 		p.Record = new(p.NewRecord(p.Target, Task))

@@ -84,7 +84,7 @@ func (b *bucket) List(ctx context.Context, prefix, after string) iter.Seq2[store
 				return
 			}
 			object := store.Object{
-				Key: strings.TrimPrefix(info.Key, b.config.Prefix), Size: info.Size, Version: info.ETag,
+				Key: strings.TrimPrefix(info.Key, b.config.Prefix), Size: info.Size, Version: info.ETag, Modified: info.LastModified,
 				MayBeOffline: info.StorageClass == "GLACIER" || info.StorageClass == "DEEP_ARCHIVE", // GLACIER_IR can be read at once
 			}
 			if !yield(object, nil) {

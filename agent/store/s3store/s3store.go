@@ -1,6 +1,6 @@
 // Package s3store implements stores of kind "s3". Such a store keeps the copies and their
 // manifests in a bucket of Amazon S3 or a compatible server, under the same names as in a
-// directory store. It keeps nothing on the local machine.
+// directory store. It needs nothing on the local machine.
 package s3store
 
 import (

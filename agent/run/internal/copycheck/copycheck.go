@@ -194,13 +194,9 @@ func selectNeeded(copies []store.Entry, snap snapshot.Snapshot) []store.Entry {
 	if snap.IsStandby() {
 		return nil
 	}
-	var needed []store.Entry
-	for _, entry := range copies {
-		if entry.Problem == nil && !entry.Copy.Offline && snap.NeedOf(entry.Copy).Required { // the plan reports one that is offline
-			needed = append(needed, entry)
-		}
-	}
-	return needed
+	return slices.DeleteFunc(slices.Clone(copies), func(entry store.Entry) bool {
+		return entry.Problem != nil || entry.Copy.Offline || !snap.NeedOf(entry.Copy).Required // the plan reports one that is offline
+	})
 }
 
 // Verify reads the needed copies that are due, and returns the findings. If mayCompare is set, it also

@@ -1,0 +1,93 @@
+package store
+
+import (
+	"context"
+	"sync"
+)
+
+// maxRememberedBytes limits the manifests that one run remembers, by the size of their files.
+const maxRememberedBytes = 64 << 20
+
+// CacheConfig says where the manifests of buckets are kept between runs; see [manifestCache].
+type CacheConfig struct {
+	Dir        string // empty for no cache
+	IsWritable bool
+}
+
+// Remember returns a context in which listings read each manifest only once, because a run lists a
+// store about ten times. A later listing still looks up both files of every copy, and reads a
+// manifest again if it has changed. All other operations, such as Verify and Prune, always read the
+// manifest. The context must not outlast a run, so that the next run notices a manifest that has
+// decayed. A context that already remembers is returned unchanged.
+func Remember(ctx context.Context, cache CacheConfig) context.Context {
+	if memoryOf(ctx) != nil {
+		return ctx
+	}
+	return context.WithValue(ctx, memoryKey{}, &memory{cache: cache, copies: map[copyKey]listedCopy{}})
+}
+
+type memoryKey struct{}
+
+func memoryOf(ctx context.Context) *memory {
+	m, _ := ctx.Value(memoryKey{}).(*memory)
+	return m
+}
+
+// memory has the copies that one run has listed. A nil memory keeps nothing.
+type memory struct {
+	cache CacheConfig
+
+	mu     sync.Mutex
+	copies map[copyKey]listedCopy
+	bytes  int
+}
+
+type copyKey struct {
+	storage storage
+	path    string
+}
+
+// recall fills in c, if a manifest with its path and state is known.
+func (m *memory) recall(s storage, c *listedCopy) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	known, ok := m.copies[copyKey{s, c.path}]
+	if !ok || known.state != c.state || c.state == (fileState{}) {
+		return false
+	}
+	*c = known
+	return true
+}
+
+// keep remembers copies. When it is full, it starts afresh: most of what it has is then of targets
+// that the run has finished.
+func (m *memory) keep(s storage, copies []listedCopy) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for _, c := range copies {
+		if m.bytes > maxRememberedBytes {
+			clear(m.copies)
+			m.bytes = 0
+		}
+		key := copyKey{s, c.path}
+		m.bytes += c.weight() - m.copies[key].weight()
+		m.copies[key] = c
+	}
+}
+
+// forget is called for a manifest that the run writes, because some file systems keep times only to the second.
+func (m *memory) forget(s storage, path string) {
+	if m == nil {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	key := copyKey{s, path}
+	m.bytes -= m.copies[key].weight()
+	delete(m.copies, key)
+}
+
+func (c listedCopy) weight() int { return c.textBytes + c.excessBytes }

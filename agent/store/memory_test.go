@@ -1,0 +1,196 @@
+package store
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"pgregory.net/rapid"
+
+	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/fsys"
+)
+
+// describeEntries returns all that a listing yields.
+func describeEntries(ctx context.Context, repo *Repository) []string {
+	var lines []string
+	for entry, err := range repo.Entries(ctx, "ORDERS") {
+		lines = append(lines, fmt.Sprintf("%+v %v %v %v %v %v", entry.Copy, entry.Manifest.Marked, entry.Problem, entry.IsTrusted, entry.Confirmed, err))
+	}
+	return lines
+}
+
+// storeFiles changes the files of a store behind its back. Nil content removes a file.
+type storeFiles struct {
+	read  func(name string) []byte
+	write func(name string, content []byte)
+}
+
+func filesInDirectory(t *testing.T, repo *Repository) storeFiles {
+	t.Helper()
+	clock := time.Now()
+	return storeFiles{
+		read: func(name string) []byte {
+			content, _ := os.ReadFile(filepath.Join(repo.path, name))
+			return content
+		},
+		write: func(name string, content []byte) {
+			path := filepath.Join(repo.path, name)
+			if content == nil {
+				must(t, os.Remove(path))
+				return
+			}
+			clock = clock.Add(time.Second) // the test is faster than the kernel's clock
+			must(t, os.WriteFile(path, content, 0o600))
+			must(t, os.Chtimes(path, clock, clock))
+		},
+	}
+}
+
+// Whatever happens to a store, to the cache or to the ledger, a listing that remembers
+// equals one that reads everything.
+func TestRememberedListingsAreFresh(t *testing.T) {
+	rapid.Check(t, func(rt *rapid.T) {
+		repo := newStore(t)
+		files := filesInDirectory(t, repo)
+		if rapid.Bool().Draw(rt, "in bucket") {
+			bucket := newMemoryBucket()
+			repo = newStoreIn(bucket)
+			files.read = func(name string) []byte { return bytes.Clone(bucket.objects[name]) }
+			files.write = func(name string, content []byte) {
+				bucket.objects[name] = content
+				if content == nil {
+					delete(bucket.objects, name)
+				}
+			}
+		}
+		repo.ledger = memoryLedger{}
+		cache := CacheConfig{Dir: t.TempDir(), IsWritable: true}
+		run := Remember(t.Context(), cache)
+		anyEntry := func(rt *rapid.T) Entry {
+			var entries []Entry
+			for entry, err := range repo.Entries(t.Context(), "ORDERS") {
+				if err == nil {
+					entries = append(entries, entry)
+				}
+			}
+			if len(entries) == 0 {
+				rt.Skip("no copy")
+			}
+			return entries[rapid.IntRange(0, len(entries)-1).Draw(rt, "copy")]
+		}
+		anyRun := func(rt *rapid.T) context.Context {
+			if rapid.Bool().Draw(rt, "in another process") {
+				return t.Context()
+			}
+			return run
+		}
+		// These operations may fail on a damaged store.
+		rt.Repeat(map[string]func(*rapid.T){
+			"archive": func(rt *rapid.T) {
+				_, _ = repo.Put(anyRun(rt), extent(mq.ExtentName(rapid.IntRange(0, 3).Draw(rt, "extent"))), Metadata{}, strings.NewReader("log"))
+			},
+			"mark":     func(rt *rapid.T) { _ = repo.Mark(anyRun(rt), anyEntry(rt).Copy, testTime) },
+			"unmark":   func(rt *rapid.T) { _ = repo.Unmark(anyRun(rt), anyEntry(rt).Copy) },
+			"verify":   func(rt *rapid.T) { _ = repo.Verify(anyRun(rt), anyEntry(rt).Copy) },
+			"prune":    func(rt *rapid.T) { _ = repo.Prune(anyRun(rt), anyEntry(rt).Copy, testTime) },
+			"next run": func(*rapid.T) { run = Remember(t.Context(), cache) },
+			"damage": func(rt *rapid.T) {
+				m := anyEntry(rt).Manifest
+				name := rapid.SampledFrom([]string{m.Path(), m.contentPath()}).Draw(rt, "file")
+				content := files.read(name)
+				if len(content) == 0 {
+					rt.Skip("already lost")
+				}
+				flipped := bytes.Clone(content)
+				flipped[len(flipped)/2] ^= 1
+				files.write(name, rapid.SampledFrom([][]byte{nil, content[:len(content)/2], flipped}).Draw(rt, "content"))
+			},
+			"damage the cache": func(rt *rapid.T) {
+				paths, _ := filepath.Glob(filepath.Join(cache.Dir, "*"))
+				for _, path := range paths {
+					editFile(t, path, func(b []byte) []byte {
+						b[rapid.IntRange(0, 1000).Draw(rt, "offset")%len(b)] ^= 1
+						return b
+					})
+				}
+			},
+			"": func(rt *rapid.T) {
+				if got, want := describeEntries(run, repo), describeEntries(t.Context(), repo); !reflect.DeepEqual(got, want) {
+					rt.Fatalf("got  %q\nwant %q", got, want)
+				}
+			},
+		})
+	})
+}
+
+// manifestCountingFS and countingBucket count the reads of manifests.
+type manifestCountingFS struct {
+	fsys.FS
+	reads *atomic.Int64
+}
+
+func (f manifestCountingFS) Open(name string) (fsys.File, error) {
+	if strings.HasSuffix(name, manifestSuffix) {
+		f.reads.Add(1)
+	}
+	return f.FS.Open(name)
+}
+
+type countingBucket struct {
+	Bucket
+	reads *atomic.Int64
+}
+
+func (b countingBucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+	if strings.HasSuffix(key, manifestSuffix) {
+		b.reads.Add(1)
+	}
+	return b.Bucket.Get(ctx, key)
+}
+
+func TestManifestsAreReadOnce(t *testing.T) {
+	const copies = listBatch + 2
+	var reads atomic.Int64
+	inDirectory, err := NewRepository(Config{Name: "vault", Path: filepath.Join(t.TempDir(), "vault")})
+	must(t, err)
+	inDirectory.storage.(*directory).files.files = manifestCountingFS{filesOf(inDirectory), &reads}
+	inBucket := newStoreIn(countingBucket{newMemoryBucket(), &reads})
+	for i := range copies {
+		put(t, inDirectory, extent(mq.ExtentName(i)), Metadata{}, []byte("log"))
+		put(t, inBucket, extent(mq.ExtentName(i)), Metadata{}, []byte("log"))
+	}
+	cacheDir := filepath.Join(t.TempDir(), "cache")
+	for _, run := range []struct {
+		name    string
+		repo    *Repository
+		isApply bool
+		want    int64
+	}{
+		{"an apply on a directory", inDirectory, true, copies},
+		{"the next, which must notice decay", inDirectory, true, copies},
+		{"a dry run on a bucket", inBucket, false, copies},
+		{"an apply after it", inBucket, true, copies},
+		{"the next apply", inBucket, true, 0},
+		{"a dry run after it", inBucket, false, 0},
+	} {
+		reads.Store(0)
+		ctx := Remember(t.Context(), CacheConfig{Dir: cacheDir, IsWritable: run.isApply})
+		for range 3 {
+			if got := len(describeEntries(ctx, run.repo)); got != copies {
+				t.Fatalf("%s lists %d copies, want %d", run.name, got, copies)
+			}
+		}
+		if got := reads.Load(); got != run.want {
+			t.Errorf("%s reads %d manifests, want %d", run.name, got, run.want)
+		}
+	}
+}
