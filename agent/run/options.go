@@ -64,8 +64,8 @@ type Config struct {
 	Transcripts []string
 	// PlannedStops has those of each target, by name.
 	PlannedStops map[string]policies.PlannedStops
-	// HostOf returns what else is configured on the host of a target. It may be nil.
-	HostOf func(context.Context, mq.Target) (SharedHost, error)
+	// HostOf returns the targets on the host of a target, and their tasks of one plugin. It may be nil.
+	HostOf func(ctx context.Context, target mq.Target, plugin string) (SharedHost, error)
 	// SameHost returns only the targets of HostOf. It may be nil.
 	SameHost func(context.Context, mq.Target) ([]mq.Target, error)
 

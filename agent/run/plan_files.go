@@ -25,7 +25,7 @@ import (
 )
 
 // SharedHost lists the targets that share MQ's errors and trace directories, and their
-// tasks, in the same order for each of those targets.
+// tasks, in the same order for each of those targets. Jobs share it, and must not change it.
 type SharedHost struct {
 	Targets []mq.Target
 	Tasks   []HostTask

@@ -306,11 +306,10 @@ func (r *runner) configure(ctx context.Context, j *job) (policies.Diagnostics, e
 	}
 	j.kinds = plugin.Describe().Actions
 	if r.HostOf != nil && slices.Contains(j.kinds, sdk.KindDeleteFile) {
-		j.host, err = r.HostOf(ctx, j.target)
+		j.host, err = r.HostOf(ctx, j.target, j.task.Plugin)
 		if err != nil {
 			return nil, &PluginError{j.task.Plugin, err} // fails only this job
 		}
-		j.host.Tasks = slices.DeleteFunc(j.host.Tasks, func(t HostTask) bool { return t.Plugin != j.task.Plugin })
 	}
 	j.request = sdk.Request{
 		Run: r.ID, Task: j.name(), Round: 1, Target: j.target.Unlabelled(),

@@ -23,14 +23,15 @@ type targetSet struct {
 	list         []mq.Target
 	all          []mq.Target                   // including those that were not selected
 	byHost       func() map[string][]mq.Target // see groupByHost
-	connections  map[string]connection         // by target name
-	onOtherHosts []mq.Target                   // removed from list by skipOtherHosts
+	hosts        *sharedHosts
+	connections  map[string]connection // by target name
+	onOtherHosts []mq.Target           // removed from list by skipOtherHosts
 }
 
 // newTargetSet returns a set in which no target is selected yet.
 func newTargetSet(config *policies.Configuration, all []mq.Target) targetSet {
 	byHost := sync.OnceValue(func() map[string][]mq.Target { return groupByHost(config, all) })
-	return targetSet{all: all, byHost: byHost, connections: make(map[string]connection)}
+	return targetSet{all: all, byHost: byHost, hosts: &sharedHosts{known: map[hostKey]run.SharedHost{}}, connections: make(map[string]connection)}
 }
 
 // estateDirs returns the estates of the simulated targets.
@@ -262,20 +263,50 @@ func (s *Session) skipOtherHosts(patterns []string) error {
 	return nil
 }
 
-// hostOf implements [run.Config.HostOf].
-func (s *Session) hostOf(ctx context.Context, target mq.Target) (host run.SharedHost, err error) {
+// hostOf implements [run.Config.HostOf]. The targets of a host share one result, because its size
+// grows with their number.
+func (s *Session) hostOf(ctx context.Context, target mq.Target, plugin string) (run.SharedHost, error) {
+	targets, err := s.sameHost(ctx, target)
+	if err != nil || len(targets) == 0 {
+		return run.SharedHost{}, err
+	}
 	whole := s.wholeSession()
-	host.Targets, err = s.sameHost(ctx, target)
-	for _, t := range host.Targets {
-		_, isSelected := whole.targets.connections[t.Name]
-		for i, policy := range slices.Concat(whole.Policies, SitePolicies(s.Config)) {
+	hosts := whole.targets.hosts
+	hosts.mu.Lock()
+	defer hosts.mu.Unlock()
+	key := hostKey{targets[0].Name, plugin}
+	host := hosts.known[key]
+	if !slices.EqualFunc(host.Targets, targets, func(a, b mq.Target) bool { return a.Name == b.Name }) {
+		host = run.SharedHost{Targets: targets, Tasks: whole.tasksOfHost(targets, plugin)}
+		hosts.known[key] = host
+	}
+	return host, nil
+}
+
+// sharedHosts has the results of [Session.hostOf].
+type sharedHosts struct {
+	mu    sync.Mutex
+	known map[hostKey]run.SharedHost
+}
+
+type hostKey struct{ firstTarget, plugin string }
+
+func (s *Session) tasksOfHost(targets []mq.Target, plugin string) []run.HostTask {
+	var tasks []run.HostTask
+	all := slices.Concat(s.Policies, SitePolicies(s.Config))
+	for _, t := range targets {
+		_, isSelected := s.targets.connections[t.Name]
+		for i, policy := range all {
 			for _, task := range tasksOn(t, policy) {
-				isConfigured := i >= len(whole.Policies)
+				if task.Plugin != plugin {
+					continue
+				}
+				isConfigured := i >= len(s.Policies)
 				var mode policies.Mode
 				if settings := policy.ScheduleOf(task); settings != nil {
 					mode = settings.Mode
 				}
-				host.Tasks = append(host.Tasks, run.HostTask{
+				tasks = append(tasks, run.HostTask{
 					Task: task, Policy: policy.Name, Target: t.Name, Mode: mode,
 					MayApply: run.MayApply(policy, task), IsSelected: isSelected && !isConfigured,
 					IsBinding: isConfigured || policy.ModeOf(task) == policies.Apply,
@@ -283,7 +314,7 @@ func (s *Session) hostOf(ctx context.Context, target mq.Target) (host run.Shared
 			}
 		}
 	}
-	return host, err
+	return tasks
 }
 
 // groupByHost returns, for the name of each target, all whose connections have the same address.
@@ -304,14 +335,15 @@ func groupByHost(config *policies.Configuration, all []mq.Target) map[string][]m
 }
 
 // sameHost returns the targets that share MQ's directories with target, including itself.
+// The caller must not change the result.
 func (s *Session) sameHost(ctx context.Context, target mq.Target) ([]mq.Target, error) {
-	same := slices.Clone(s.targets.byHost()[target.Name])
+	same := s.targets.byHost()[target.Name]
 	neighbors := s.targets.connections[target.Name].neighbors
 	if neighbors == nil || len(same) == 1 {
 		return same, nil
 	}
 	names, err := neighbors(ctx) // an estate can have several systems
-	return slices.DeleteFunc(same, func(t mq.Target) bool { return t.Name != target.Name && !slices.Contains(names, t.ManagerName()) }), err
+	return slices.DeleteFunc(slices.Clone(same), func(t mq.Target) bool { return t.Name != target.Name && !slices.Contains(names, t.ManagerName()) }), err
 }
 
 // now returns the agent's time for a target: the estate's time if the target is

@@ -3,6 +3,7 @@ package mqini
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 )
 
@@ -31,23 +32,27 @@ var (
 func Managers(f File) []Manager {
 	var managers []Manager
 	for _, stanza := range f.All("QueueManager") {
-		s := &stanzaSet{stanzas: []Stanza{stanza}, problems: f.problemsIn(stanza)}
-		readText := func(name string) Setting[string] { return readSetting(s, name, nonEmpty) }
-		prefix := readText("Prefix")
-		directory := readText("Directory")
-		data := readText("DataPath")
-		manager := Manager{
-			Name: readText("Name").Value, Prefix: prefix.Value, Directory: directory.Value,
-			DataPath: data.Value, InstallationName: readText("InstallationName").Value, Line: stanza.Line,
-			unclearPath: prefix.State == Unclear || directory.State == Unclear || data.State == Unclear,
-		}
-		if manager.Name == "" {
-			s.addProblem(stanza.Line, "QueueManager stanza has no Name")
-		}
-		manager.Problems = s.problems
-		managers = append(managers, manager)
+		managers = append(managers, readManager(f, stanza))
 	}
 	return managers
+}
+
+func readManager(f File, stanza Stanza) Manager {
+	s := &stanzaSet{stanzas: []Stanza{stanza}, problems: f.problemsIn(stanza)}
+	readText := func(name string) Setting[string] { return readSetting(s, name, nonEmpty) }
+	prefix := readText("Prefix")
+	directory := readText("Directory")
+	data := readText("DataPath")
+	manager := Manager{
+		Name: readText("Name").Value, Prefix: prefix.Value, Directory: directory.Value,
+		DataPath: data.Value, InstallationName: readText("InstallationName").Value, Line: stanza.Line,
+		unclearPath: prefix.State == Unclear || directory.State == Unclear || data.State == Unclear,
+	}
+	if manager.Name == "" {
+		s.addProblem(stanza.Line, "QueueManager stanza has no Name")
+	}
+	manager.Problems = s.problems
+	return manager
 }
 
 // FindManager returns the only queue manager with the given name. The error wraps
@@ -55,8 +60,11 @@ func Managers(f File) []Manager {
 func FindManager(f File, name string) (Manager, error) {
 	var found Manager
 	count := 0
-	for _, manager := range Managers(f) {
-		if manager.Name == name {
+	for _, stanza := range f.All("QueueManager") {
+		if !slices.ContainsFunc(stanza.Attributes, func(a Attribute) bool { return a.Value == name }) { // it is cheaper than readManager
+			continue
+		}
+		if manager := readManager(f, stanza); manager.Name == name {
 			found = manager
 			count++
 		}

@@ -8,16 +8,7 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/textfile"
-)
-
-var (
-	// headerPattern matches a header such as "Log:", and captures the name and any text
-	// after the colon.
-	headerPattern = lazyregexp.New(`^([A-Za-z][A-Za-z0-9_]*)\s*:\s*(.*)$`)
-	// namePattern matches the name of an attribute or stanza, such as LogPath.
-	namePattern = lazyregexp.New(`^[A-Za-z_][A-Za-z0-9_.-]*$`)
 )
 
 // Parse parses a configuration file or the output of dspmqinf. Both consist of stanzas: a
@@ -25,7 +16,7 @@ var (
 // and indentation, in UTF-8, UTF-16 with a byte order mark, or ISO 8859-1. Lines that
 // start with # or ; are comments.
 func Parse(body []byte) File {
-	p := parser{}
+	p := parser{firstLines: map[string]int{}}
 	for i, line := range decodeLines(body) {
 		p.lineNumber = i + 1
 		p.parseLine(strings.TrimSpace(line))
@@ -65,15 +56,30 @@ func (p *parser) parseLine(text string) {
 // parseHeader starts a stanza. Text after the name is reported as a problem but does not
 // invalidate the stanza, because an example in IBM's documentation has such text.
 func (p *parser) parseHeader(text string) {
-	match := headerPattern.FindStringSubmatch(text)
-	if match == nil {
+	name, rest, hasColon := strings.Cut(text, ":")
+	name = strings.TrimRight(name, " \t")
+	if !hasColon || !isName(name) || name[0] == '_' || strings.ContainsAny(name, ".-") {
 		p.addProblem("expected a stanza or attribute")
 		return
 	}
-	p.startStanza(match[1])
-	if match[2] != "" {
-		p.addProblem("unexpected text after stanza name " + match[1])
+	p.startStanza(name)
+	if rest != "" {
+		p.addProblem("unexpected text after stanza name " + name)
 	}
+}
+
+// isName reports whether text can be the name of an attribute, such as LogPath. A regular
+// expression would be slow on a host with hundreds of queue managers, each of which reads mqs.ini.
+func isName(text string) bool {
+	for i := range len(text) {
+		switch c := text[i]; {
+		case 'A' <= c && c <= 'Z', 'a' <= c && c <= 'z', c == '_':
+		case i > 0 && ('0' <= c && c <= '9' || c == '.' || c == '-'):
+		default:
+			return false
+		}
+	}
+	return text != ""
 }
 
 func (p *parser) startStanza(name string) {
@@ -82,12 +88,12 @@ func (p *parser) startStanza(name string) {
 	}
 	p.file.Stanzas = append(p.file.Stanzas, Stanza{Name: name, Line: p.lineNumber, End: p.lineNumber})
 	p.current = &p.file.Stanzas[len(p.file.Stanzas)-1]
-	p.firstLines = map[string]int{}
+	clear(p.firstLines)
 }
 
 func (p *parser) addAttribute(name, value string) {
 	switch {
-	case !namePattern.MatchString(name):
+	case !isName(name):
 		p.addProblem("invalid attribute name")
 		return
 	case p.current == nil:
@@ -121,8 +127,9 @@ func isControl(c rune) bool { return c < ' ' && c != '\t' || c == 0x7f }
 // isAddmqinf reports whether a line is the addmqinf command that dspmqinf -o command
 // prints, with or without a path.
 func isAddmqinf(text string) bool {
+	const program = `\addmqinf.exe`
 	word, _, _ := strings.Cut(text, " ")
-	return word == "addmqinf" || strings.HasSuffix(word, "/addmqinf") || strings.HasSuffix(strings.ToLower(word), `\addmqinf.exe`)
+	return word == "addmqinf" || strings.HasSuffix(word, "/addmqinf") || strings.EqualFold(word[max(0, len(word)-len(program)):], program)
 }
 
 // parseAddmqinf parses "addmqinf -s QueueManager -v Name=Value ..." as the stanza that
@@ -149,7 +156,7 @@ func (p *parser) parseAddmqinf(text string) {
 			values = append(values, words[i])
 		}
 	}
-	if !namePattern.MatchString(stanzaName) {
+	if !isName(stanzaName) {
 		p.addProblem("invalid stanza name after -s")
 		return
 	}

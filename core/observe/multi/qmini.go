@@ -76,15 +76,17 @@ func (r *logReader) readSettings() {
 func (r *logReader) findDataDir() (dir, reason string) {
 	source := mqsIniFile
 	body, ok := r.Try(mq.File, source)
+	file := mqini.Parse(body)
+	manager, err := mqini.FindManager(file, r.Target.Name)
 	hasDataDir := func(m mqini.Manager) bool { _, ok := m.DataDir(); return ok }
-	if !ok || !slices.ContainsFunc(mqini.Managers(mqini.Parse(body)), hasDataDir) {
+	if !ok || !hasDataDir(manager) && !slices.ContainsFunc(mqini.Managers(file), hasDataDir) {
 		source = "dspmqinf " + r.Target.Name
 		body, ok = r.Try(mq.CTL, source)
 		if !ok {
 			return "", ""
 		}
+		manager, err = mqini.FindManager(mqini.Parse(body), r.Target.Name)
 	}
-	manager, err := mqini.FindManager(mqini.Parse(body), r.Target.Name)
 	if err != nil {
 		return "", source + ": " + err.Error()
 	}
