@@ -10,6 +10,7 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 )
 
 // sizeClasses says how many readers may hold how much memory at a time. A reader with little
@@ -200,11 +201,12 @@ func (c *Claim) Release() {
 
 // Limit returns a dialer whose readers use the budget.
 func (b *Budget) Limit(dialer Dialer, target mq.Target) Dialer {
-	return limitedDialer{dialer, b, max(maxReaderBytes, len(target.Members)*memberBytes)}
+	return limitedDialer{dialer, target.Name, b, max(maxReaderBytes, len(target.Members)*memberBytes)}
 }
 
 type limitedDialer struct {
 	Dialer
+	target string
 	budget *Budget
 	limit  int
 }
@@ -219,7 +221,7 @@ func (d limitedDialer) Reader(ctx context.Context) (Reader, error) {
 		return nil, shortenError(err)
 	}
 	limited := &limitedReader{
-		source: reader, account: &account{budget: d.budget, limit: d.limit},
+		source: reader, target: d.target, account: &account{budget: d.budget, limit: d.limit},
 		bodies: map[mq.Query][]byte{}, timeouts: map[responder][]error{},
 	}
 	if claim, ok := ctx.Value(claimKey{}).(*Claim); ok && claim.account == nil {
@@ -237,6 +239,7 @@ type responder struct {
 
 type limitedReader struct {
 	source    Reader
+	target    string
 	isClaimed bool // a Claim closes the account
 	account   *account
 
@@ -274,10 +277,21 @@ func (r *limitedReader) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	return response, shortenError(err)
 }
 
-// queryUnlessTimedOut does not send a query that has timed out in an earlier reader of the run.
+// queryUnlessTimedOut does not send a query that has timed out in an earlier reader of the run,
+// or that is for a queue manager that hangs; see [Silence].
 func (r *limitedReader) queryUnlessTimedOut(ctx context.Context, q mq.Query) (response mq.Response, err error) {
+	silence := silenceOf(ctx)
+	from := targetResponder{r.target, responder{q.Language, q.QueueManager}}
+	state := silence.state(from)
+	if timeout := state.refusal(); timeout != nil {
+		return mq.Response{}, timeout
+	}
+	if state.isSuspect() { // a batch that fails is repeated query by query
+		ctx = ExpectBatches(ctx, queries.Batches{})
+	}
 	timeoutErr := stall.DoLong(ctx, q.String(), func(ctx context.Context) error {
 		response, err = r.queryWithRoom(ctx, q)
+		silence.note(from, err)
 		if errors.As(err, new(*mq.TimeoutError)) { // the end of ctx says nothing about this query
 			return stall.Timeout(err)
 		}

@@ -144,6 +144,39 @@ func TestQueryTimesOutOnceInRun(t *testing.T) {
 	}
 }
 
+// Each task opens its own reader, and sends other queries.
+func TestHungQueueManagerIsGivenUpInRun(t *testing.T) {
+	timeout := &mq.TimeoutError{}
+	for name, test := range map[string]struct {
+		results []error
+		pause   time.Duration // after each query
+		want    int
+	}{
+		"it hangs":                 {results: []error{timeout}, want: 2},
+		"a watch has waited":       {results: []error{context.DeadlineExceeded, timeout}, want: 2},
+		"callers had no time left": {results: []error{context.DeadlineExceeded}, want: 5},
+		"it has answered":          {results: []error{nil, timeout}, want: 5},
+		"it answers again":         {results: []error{timeout, nil, timeout}, want: 5},
+		"it may have recovered":    {results: []error{timeout}, pause: stall.Limit + time.Second, want: 5},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			ctx := new(connect.Silence).Attach(t.Context())
+			sent := 0
+			for i := range 5 {
+				reader := openLimited(t, new(connect.Budget), func(context.Context) ([]byte, error) {
+					sent++
+					return nil, test.results[min(sent, len(test.results))-1]
+				})
+				_, _ = reader.Query(ctx, mq.Query{Language: mq.MQSC, Text: fmt.Sprint(i)})
+				time.Sleep(test.pause)
+			}
+			if sent != test.want {
+				t.Errorf("%s: sent %d queries, want %d", name, sent, test.want)
+			}
+		})
+	}
+}
+
 func TestErrorsAreShort(t *testing.T) {
 	text := "AMQ9999E: " + strings.Repeat("x", 2<<20)
 	for _, cause := range []error{errors.New(text), &mq.QueryError{Body: []byte(text)}, &connect.MessageError{Text: text}} {

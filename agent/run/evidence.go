@@ -6,54 +6,17 @@ import (
 	"slices"
 	"time"
 
-	"github.com/mqhk/mqhk/agent/platform"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
 	"github.com/mqhk/mqhk/agent/run/operation"
-	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 )
 
 // watcher watches the targets and measures their disks, before and after the tasks of a run.
 type watcher struct{ Options }
-
-// watchBeforeApply measures the log disks before a manual apply frees any of them, which shows
-// how much they have grown since the last one. An agent has just done that.
-func (w watcher) watchBeforeApply(ctx context.Context, jobs []job) {
-	if !w.isApply() || w.Key != "" || !w.RecordLogSpace {
-		return
-	}
-	var requests []operation.WatchRequest
-	for _, j := range jobs {
-		isNew := len(requests) == 0 || requests[len(requests)-1].Target.Name != j.target.Name
-		if _, hasDisk := j.driver().(platform.SpaceReader); hasDisk && isNew && j.mayApply() && j.task.UsesStrategy() {
-			requests = append(requests, w.watchRequest(j.target))
-		}
-	}
-	forEachParallel(maxParallelTargets, requests, func(request operation.WatchRequest) { w.watch(ctx, request) })
-}
-
-// diskUseBeforeApply returns, for each job that may free its log disk, the bytes in use at the
-// last watch. The value is only for charts, and 0 if it is unknown.
-func (w watcher) diskUseBeforeApply(ctx context.Context, jobs []job) []int64 {
-	if !w.isApply() || !w.RecordLogSpace {
-		return nil
-	}
-	used := make([]int64, len(jobs))
-	for i, j := range jobs {
-		if !j.mayApply() || !j.task.UsesStrategy() {
-			continue
-		}
-		watch, err := w.Ledger.Watch(ctx, j.target.Name)
-		if err == nil {
-			used[i] = watch.Disks.Of(disk.Log).Used()
-		}
-	}
-	return used
-}
 
 // watchAfterRun ends a recorded run with a watch of each target, so that a site without an agent
 // has them too. The results get the disks that it has measured.
@@ -90,12 +53,17 @@ func (r *runner) watchAfterRun(ctx context.Context, results []result) {
 		if slices.ContainsFunc(own, result.hasCleanedUp) { // after a signal, the status would still show the full disk
 			ctx = operation.Finishing(ctx)
 		}
+		isReachable := request.Unreachable == nil
+		if timeout := r.silence.Timeout(request.Target); isReachable && timeout != nil && timeout.After >= operation.ConditionTimeout {
+			request.Unreachable = timeout // the watch would wait in vain too
+		}
 		request.KeptLog = w.keptLogs(own)
 		request.ClaimHost = r.hostClaimer(request.Target)
 		if watch := w.watch(ctx, request); watch.Failures == 0 {
 			recordDisks(own, watch, true)
 			w.recordLateStop(own, watch)
-		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
+		} else if isReachable && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
+			ctx := r.silence.Attach(ctx)
 			_ = w.Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
 				disks := w.measureDisks(ctx, own[0].job, cache).After(watch.Disks)
 				recordDisks(own, w.unrecordedWatch(ctx, own, disks), true)

@@ -34,6 +34,7 @@ type result struct {
 	images      *sdk.ImageHistory // what the plans have learned about media images
 	keptLog     *disk.KeptLog     // from the last plan; nil if no plan has judged the space
 	lacksRoom   int64             // the bytes that a step of the last plan of an apply needs, if it did not fit
+	usedBefore  int64             // see diskUseBeforeApply
 	shared      *targetState      // set in an apply
 	hadLease    bool              // the job has had the lease on its target, and so was no dry run
 	lostLease   bool              // that lease has expired while the job had work left

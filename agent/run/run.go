@@ -28,6 +28,9 @@ type runner struct {
 	savedPlan *consumption
 	earlier   *earlier.Runs
 
+	silence      *connect.Silence
+	earlyWatches earlyWatches
+
 	// These are for trackCalls in a recorded run.
 	ended     chan struct{}
 	reporting *sync.WaitGroup
@@ -43,6 +46,7 @@ func newRunner(opts Options) *runner {
 		batch:     batch,
 		plugins:   &runningPlugins{byProgram: map[string]*pluginState{}},
 		savedPlan: new(consumption),
+		silence:   new(connect.Silence),
 		earlier:   &earlier.Runs{Ledger: opts.Ledger, Log: opts.Log},
 	}
 }
@@ -80,6 +84,7 @@ func Plan(ctx context.Context, opts Options) (record.Record, error) {
 }
 
 func (r *runner) plan(ctx context.Context) (record.Record, []result, error) {
+	ctx = r.RememberCopies(ctx)
 	rec := r.newRunRecord(connect.Plan)
 	jobs, err := r.prepareJobs(ctx)
 	if err != nil {
@@ -112,6 +117,7 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 	if opts.Ledger == nil {
 		return record.Record{}, operation.ErrNoLedger
 	}
+	ctx = opts.RememberCopies(ctx)
 	r := newRunner(opts)
 	stop := r.startRecording()
 	defer stop()
@@ -147,15 +153,13 @@ func Run(ctx context.Context, opts Options) (record.Record, error) {
 		return rec, fmt.Errorf("%w: %w", ErrNotRecorded, err)
 	}
 
-	w := watcher{r.Options}
-	w.watchBeforeApply(ctx, jobs)
-	usedBefore := w.diskUseBeforeApply(ctx, jobs)
+	r.earlyWatches = r.watchBeforeApply(ctx, jobs)
 	results := r.runJobs(ctx, jobs)
 	for _, j := range jobs {
 		r.ReleaseLease(ctx, j.targetLease, record.Done) // if the job has ended before it needed the lease
 	}
-	for i, used := range usedBefore {
-		results[i].record.UsedBefore = used
+	for i, res := range results {
+		results[i].record.UsedBefore = res.usedBefore
 	}
 	r.watchAfterRun(ctx, results)
 	r.verifyExtents(ctx, jobs, results)

@@ -112,13 +112,18 @@ func (r *runner) runTargets(ctx context.Context, jobs []job) []result {
 	slices.SortStableFunc(targets, func(a, b targetJobs) int { return a.turn - b.turn })
 	all := make([]result, len(jobs))
 	forEachInSlot(maxParallelTargets, targets, func(t targetJobs, freeSlot func()) {
-		ctx, done := r.trackCalls(ctx, jobs[t.from].target)
+		r.earlyWatches.await(jobs[t.from].target.Name)
+		ctx, done := r.trackCalls(r.silence.Attach(ctx), jobs[t.from].target)
 		defer done()
 		stop := stall.AfterWaiting(ctx, freeSlot) // the targets of a hung store must not block the others
 		defer stop()
+		usedBefore := r.diskUseBeforeApply(ctx, jobs[t.from:t.to])
 		results := r.runUnlessStopped(ctx, jobs[t.from:t.to])
 		slices.SortFunc(results, func(a, b result) int { return a.job.position - b.job.position })
 		for i, res := range results {
+			if res.job.mayFreeLogDisk() {
+				res.usedBefore = usedBefore
+			}
 			res.record.Error = mq.Shorten(res.record.Error)
 			res.record.Findings = finding.Limit(res.record.Findings)
 			if res.job.isUrgent() && res.released == nil {

@@ -62,6 +62,20 @@ func directoryStore(path string) string {
 	return fmt.Sprintf("kind = \"directory\"\nsame_filesystem = true\npath = %q", path)
 }
 
+func s3Store(b *testing.B, server *s3test.Server, prefix string) string {
+	b.Helper()
+	b.Setenv("ACCESS_KEY", s3test.AccessKey)
+	b.Setenv("SECRET_KEY", s3test.SecretKey)
+	return fmt.Sprintf(`kind = "s3"
+		endpoint = %q
+		allow_http = true
+		encryption = "none"
+		bucket = %q
+		prefix = %q
+		access_key = env("ACCESS_KEY")
+		secret_key = env("SECRET_KEY")`, server.Endpoint, s3test.Bucket, prefix)
+}
+
 type measurement struct {
 	wall, cpu float64 // seconds
 	output    string
@@ -252,8 +266,6 @@ func BenchmarkArchiveRate(b *testing.B) {
 func BenchmarkPlanLargeStore(b *testing.B) {
 	const current, needed = 200_000, 50
 	s, server := newBenchSite(b), s3test.Start(b)
-	b.Setenv("ACCESS_KEY", s3test.AccessKey)
-	b.Setenv("SECRET_KEY", s3test.SecretKey)
 	dirs := map[string]string{}
 	for size, count := range map[string]int{"small": 100, "large": testrun.Size(110, 1000**benchPercent)} {
 		path := filepath.Join(server.Dir, size)
@@ -264,14 +276,7 @@ func BenchmarkPlanLargeStore(b *testing.B) {
 			_, err = repo.Put(b.Context(), segment, store.Metadata{Incarnation: "qmid=QM1_2026-05-01_08.00.00"}, strings.NewReader("log"))
 		}
 		s.must(err)
-		for kind, settings := range map[string]string{"directory": directoryStore(path), "s3": fmt.Sprintf(`kind = "s3"
-			endpoint = %q
-			allow_http = true
-			encryption = "none"
-			bucket = %q
-			prefix = %q
-			access_key = env("ACCESS_KEY")
-			secret_key = env("SECRET_KEY")`, server.Endpoint, s3test.Bucket, size)} {
+		for kind, settings := range map[string]string{"directory": directoryStore(path), "s3": s3Store(b, server, size)} {
 			// The first run on a target reads every manifest, so it gets an empty store.
 			s.create(fakemq.Manager{First: current - needed, Current: current, Restart: current, Media: current - needed}, settings)
 			s.must(os.Rename(path, path+".later"))

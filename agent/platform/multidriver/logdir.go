@@ -38,7 +38,8 @@ func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir,
 	if err != nil {
 		return nil, fmt.Errorf("cannot locate the log of queue manager %s: %w", queueManager, err)
 	}
-	if time.Since(s.latestStatus(queueManager).received) > maxStatusAge {
+	// Waiting again for a queue manager that hangs would leave no time for the caller's work.
+	if latest := s.latestStatus(queueManager); time.Since(latest.received) > maxStatusAge && time.Since(latest.timedOut) > maxStatusAge {
 		_, _ = s.refreshStatus(ctx, queueManager) // on failure, qm.ini is used
 	}
 	if err := ctx.Err(); err != nil {

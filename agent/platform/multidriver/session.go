@@ -22,6 +22,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/observe/multi"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -125,6 +126,7 @@ type logStatus struct {
 	hasArchLog bool   // ARCHLOG, the oldest extent waiting to be archived, is known
 
 	received time.Time // by the clock of this machine
+	timedOut time.Time // when a later query for the status has timed out
 }
 
 // isBusy reports whether the queue manager is writing an extent, or is about to. On Windows,
@@ -152,6 +154,14 @@ func (s *session) cacheStatus(queueManager string, parsed mqsc.Response) {
 		s.cache.statuses[queueManager] = status
 		s.cache.mu.Unlock()
 	}
+}
+
+func (s *session) noteStatusTimeout(queueManager string) {
+	s.cache.mu.Lock()
+	defer s.cache.mu.Unlock()
+	status := s.cache.statuses[queueManager]
+	status.timedOut = time.Now()
+	s.cache.statuses[queueManager] = status
 }
 
 // latestStatus returns the cached log status, or the zero value if there is none.
@@ -325,6 +335,9 @@ func (s *session) queryError(ctx context.Context, q mq.Query, err error) error {
 	case errors.Is(err, errUnsupportedQuery), q.Language == mq.File && errors.Is(err, fs.ErrNotExist):
 		return &mq.NoResponseError{Query: q}
 	case errors.Is(err, context.DeadlineExceeded):
+		if q.Language == mq.MQSC && q.Text == queries.Status {
+			s.noteStatusTimeout(q.QueueManager)
+		}
 		return &mq.TimeoutError{Query: q, After: s.timeout(q)}
 	case errors.As(err, &exitErr):
 		body := append([]byte(exitErr.Error()+"\n"), exitErr.Output...)

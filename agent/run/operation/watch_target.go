@@ -36,7 +36,8 @@ type WatchRequest struct {
 	Managed      bool          // see [record.Watch]
 	Interval     time.Duration // likewise
 	IsTranscript bool
-	LocalDisks   disk.List // the stores and the state directory, as just measured
+	Timeout      time.Duration // zero means ConditionTimeout
+	LocalDisks   disk.List     // the stores and the state directory, as just measured
 
 	// These describe the run that makes the watch, if any.
 	InRun       bool
@@ -173,7 +174,7 @@ func (e Env) AbsoluteEstate(target mq.Target) string {
 
 // readCondition returns the condition of the target, and its time by the clock of [record.Watch].
 func (e Env) readCondition(ctx context.Context, request WatchRequest) (c reading, now time.Time, err error) {
-	ctx, cancel := context.WithTimeout(ctx, ConditionTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cmp.Or(request.Timeout, ConditionTimeout))
 	defer cancel()
 	target := request.Target
 	now, err = e.AgentTime(ctx, target)
