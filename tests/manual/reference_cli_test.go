@@ -38,7 +38,7 @@ The defaults depend on the user and the working directory, so specify '--config'
 Results go to standard output, the log to standard error.
 `
 
-// commonFlags returns the flags that the page describes only once.
+// commonFlags returns the flags that the page describes before the first command.
 func commonFlags() *pflag.FlagSet {
 	plan, _ := findCommand(mqhktest.Commands(), "plan")
 	common := new(pflag.FlagSet)
@@ -56,11 +56,11 @@ func TestReferenceCLI(t *testing.T) {
 		"[Global flags](#global-flags) and [exit codes](#exit-codes) apply to all commands.\n")
 	writeContents(&page, root)
 	page.WriteString("\n## Global flags\n")
-	writeFlags(&page, root.PersistentFlags(), nil)
+	described := descriptions{}
+	writeFlags(&page, root.PersistentFlags(), described, "[Global flags](#global-flags)")
 	page.WriteString(backquoted(globalFlagNotes))
 	page.WriteString("\n## Common flags\n\nSeveral commands have these flags.\n")
-	common := commonFlags()
-	writeFlags(&page, common, nil)
+	writeFlags(&page, commonFlags(), described, "[Common flags](#common-flags)")
 	page.WriteString("\n## Exit codes\n\nIf several codes apply, the first one in the table is used. " +
 		"[mqhk eligible](#mqhk-eligible) has its own codes.\n")
 	writeTableHeader(&page, "Code", "Meaning")
@@ -68,7 +68,7 @@ func TestReferenceCLI(t *testing.T) {
 		writeTableRow(&page, fmt.Sprint(exit.code), exit.meaning)
 	}
 	for _, cmd := range documentedSubcommands(root) {
-		writeCommand(&page, cmd, common)
+		writeCommand(&page, cmd, described)
 	}
 	checkReferencePage(t, "cli.md", "Command reference", "the help texts in cmd/mqhk/internal/cli", page.String())
 }
@@ -102,7 +102,7 @@ func writeContents(w io.Writer, root *cobra.Command) {
 }
 
 // writeCommand writes the section of cmd and those of its subcommands.
-func writeCommand(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
+func writeCommand(w io.Writer, cmd *cobra.Command, described descriptions) {
 	path := cmd.CommandPath()
 	fmt.Fprintf(w, "\n%s %s\n\n", strings.Repeat("#", len(strings.Fields(path))), path)
 	usage := strings.TrimSuffix(cmd.UseLine(), " [flags]")
@@ -118,12 +118,12 @@ func writeCommand(w io.Writer, cmd *cobra.Command, common *pflag.FlagSet) {
 	} else {
 		writeLongHelp(w, cmd.Long)
 	}
-	writeFlags(w, cmd.LocalFlags(), common)
+	writeFlags(w, cmd.LocalFlags(), described, "As for "+commandLink(strings.TrimPrefix(path, "mqhk "), cmd))
 	if cmd.Example != "" {
 		fmt.Fprintf(w, "\n```sh\n%s\n```\n", helpIndent.ReplaceAllString(strings.Trim(cmd.Example, "\n"), ""))
 	}
 	for _, sub := range documentedSubcommands(cmd) {
-		writeCommand(w, sub, common)
+		writeCommand(w, sub, described)
 	}
 }
 
@@ -163,32 +163,18 @@ func writeLongHelp(w io.Writer, text string) {
 	fmt.Fprintln(w, strings.Join(parts, "\n\n"))
 }
 
-// writeFlags writes a table of flags. A flag that is also in common, which may be nil, is
-// only named.
-func writeFlags(w io.Writer, flags, common *pflag.FlagSet) {
-	var own []*pflag.Flag
-	var shared []string
+// writeFlags writes a table of flags. link is how later sections refer to this one.
+func writeFlags(w io.Writer, flags *pflag.FlagSet, described descriptions, link string) {
+	var rows []namedRow
 	flags.VisitAll(func(flag *pflag.Flag) {
-		switch {
-		case flag.Hidden:
-		case common != nil && common.Lookup(flag.Name) != nil && common.Lookup(flag.Name).Usage == flag.Usage:
-			shared = append(shared, "`--"+flag.Name+"`")
-		default:
-			own = append(own, flag)
+		if !flag.Hidden {
+			rows = append(rows, namedRow{name: "`--" + flag.Name + "`", cells: flagCells(flag)})
 		}
 	})
-	if len(own) > 0 {
-		writeTableHeader(w, "Flag", "Description")
-	}
-	for _, flag := range own {
-		writeFlag(w, flag)
-	}
-	if len(shared) > 0 {
-		fmt.Fprintf(w, "\n[Common flags](#common-flags): %s\n", strings.Join(shared, ", "))
-	}
+	described.writeTable(w, link, []string{"Flag", "Description"}, rows)
 }
 
-func writeFlag(w io.Writer, flag *pflag.Flag) {
+func flagCells(flag *pflag.Flag) []string {
 	value, usage := pflag.UnquoteUsage(flag)
 	name := "--" + flag.Name
 	if flag.Shorthand != "" {
@@ -203,5 +189,5 @@ func writeFlag(w io.Writer, flag *pflag.Flag) {
 	default:
 		usage += " (default `" + flag.DefValue + "`)"
 	}
-	writeTableRow(w, markdownText("`"+name+"`"), usage)
+	return []string{markdownText("`" + name + "`"), usage}
 }

@@ -72,6 +72,7 @@ func TestReferenceConfiguration(t *testing.T) {
 	// These blocks have further arguments, which depend on a kind or a plugin.
 	variants := map[string]map[string]schema.Schema{"config": checks.Plugins, "connection": checks.Connections, "store": checks.Stores}
 	var contents, body strings.Builder
+	described := descriptions{}
 	contents.WriteString("This page lists every block and argument. [Policies and configuration](../guides/policies.md) is the introduction.\n\n- [Values](#values)\n")
 	for _, block := range policies.Language() {
 		header := strings.TrimSpace(block.Name+" "+block.Labels) + " { ... }"
@@ -80,7 +81,7 @@ func TestReferenceConfiguration(t *testing.T) {
 			place = "in " + block.Parent
 		}
 		fmt.Fprintf(&body, "\n## %s\n\n`%s`, %s\n\n%s\n", block.Name, header, place, block.Doc)
-		writeFields(t, &body, block.Fields)
+		writeFields(t, &body, block.Fields, described, block.Name)
 		if block.Name == "task" {
 			writeAllowedActions(&body)
 		}
@@ -94,7 +95,7 @@ func TestReferenceConfiguration(t *testing.T) {
 			}
 			links = append(links, fmt.Sprintf("[%s](#%s)", name, headingAnchor(heading)))
 			fmt.Fprintf(&body, "\n### %s\n\n%s\n", heading, text)
-			writeFields(t, &body, variant.Fields)
+			writeFields(t, &body, variant.Fields, described, heading)
 		}
 		fmt.Fprintln(&contents, strings.TrimSuffix(fmt.Sprintf("- [%s](#%[1]s): %s", block.Name, strings.Join(links, ", ")), ": "))
 	}
@@ -114,12 +115,10 @@ func writeAllowedActions(w io.Writer) {
 // cannot express, such as "(default no limit).".
 var defaultInDoc = lazyregexp.New(` \(default ([^()]*)\)\.$`)
 
-func writeFields(t *testing.T, w io.Writer, fields []schema.Field) {
+// writeFields writes the table of arguments for the section with that heading.
+func writeFields(t *testing.T, w io.Writer, fields []schema.Field, described descriptions, heading string) {
 	t.Helper()
-	if len(fields) == 0 {
-		return
-	}
-	writeTableHeader(w, "Argument", "Type", "Default", "Description")
+	var rows []namedRow
 	for _, field := range fields {
 		if field.Doc == "" {
 			t.Errorf("%s has no description", field.Name)
@@ -135,8 +134,12 @@ func writeFields(t *testing.T, w io.Writer, fields []schema.Field) {
 		case field.Kind == schema.Bool:
 			defaultValue = "`false`"
 		}
-		writeTableRow(w, "`"+field.Name+"`", fieldType(field), defaultValue, markdownText(defaultInDoc.ReplaceAllString(field.Doc, ".")))
+		name := "`" + field.Name + "`"
+		description := markdownText(defaultInDoc.ReplaceAllString(field.Doc, "."))
+		rows = append(rows, namedRow{name: name, cells: []string{name, fieldType(field), defaultValue, description}})
 	}
+	link := fmt.Sprintf("As in [%s](#%s)", heading, headingAnchor(heading))
+	described.writeTable(w, link, []string{"Argument", "Type", "Default", "Description"}, rows)
 }
 
 // fieldType returns the type of field with its bounds or valid values.

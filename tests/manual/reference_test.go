@@ -63,6 +63,45 @@ func writeTableRow(w io.Writer, cells ...string) {
 	fmt.Fprintf(w, "| %s |\n", strings.Join(cells, " | "))
 }
 
+// A namedRow is the row of a table that describes one flag or argument.
+type namedRow struct {
+	name  string
+	cells []string
+}
+
+// descriptions maps each row that a page already has to the link to its section.
+type descriptions map[string]string
+
+// writeTable writes the rows that are new on the page, and records them under link. A row that
+// an earlier section has is only named, after the link to that section.
+func (d descriptions) writeTable(w io.Writer, link string, columns []string, rows []namedRow) {
+	var own []namedRow
+	var earlierLinks []string
+	namesByLink := map[string][]string{}
+	for _, row := range rows {
+		key := strings.Join(row.cells, "\n")
+		earlier, isDescribed := d[key]
+		if !isDescribed {
+			d[key] = link
+			own = append(own, row)
+			continue
+		}
+		if namesByLink[earlier] == nil {
+			earlierLinks = append(earlierLinks, earlier)
+		}
+		namesByLink[earlier] = append(namesByLink[earlier], row.name)
+	}
+	if len(own) > 0 {
+		writeTableHeader(w, columns...)
+	}
+	for _, row := range own {
+		writeTableRow(w, row.cells...)
+	}
+	for _, earlier := range earlierLinks {
+		fmt.Fprintf(w, "\n%s: %s\n", earlier, strings.Join(namesByLink[earlier], ", "))
+	}
+}
+
 func upperFirst(text string) string { return strings.ToUpper(text[:1]) + text[1:] }
 
 // sentence returns text on one line, with a capital letter and a full stop.
