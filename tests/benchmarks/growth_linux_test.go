@@ -51,18 +51,13 @@ func BenchmarkNightLargeStore(b *testing.B) {
 func BenchmarkRequestsToS3(b *testing.B) {
 	server := s3test.Start(b)
 	s := newBenchSite(b).withNeededCopies(testrun.Size(4, 10**benchPercent), s3Store(b, server, "vault"))
-	restored := 0
 	s.measure(func() map[string]float64 {
 		server.TakeRequests()
 		s.night()
-		night := len(server.TakeRequests())
-		s.mqhk("archive restore QM1 " + mq.ExtentName(restored))
-		restore := len(server.TakeRequests())
-		restored++
-		s.mqhk(fmt.Sprintf("hold lift %d", restored))
-		s.mqhk("run --policy unlimited --apply")
-		return map[string]float64{"night-requests": float64(night), "restore-requests": float64(restore)}
+		return map[string]float64{"night-requests": float64(len(server.TakeRequests()))}
 	})
+	s.mqhk("archive restore QM1 " + mq.ExtentName(1))
+	b.ReportMetric(float64(len(server.TakeRequests())), "restore-requests")
 }
 
 // BenchmarkSameHost compares a plan of 300 queue managers on one host with one of 30.
