@@ -106,7 +106,7 @@ func (b fileBackend) encode(ctx context.Context, dst io.Writer, m *Manifest, low
 	case m.FrameBytes > 0:
 		return b.writeFrames(ctx, dst, m, lowPriority, src)
 	}
-	z, err := zstd.NewWriter(dst, zstd.WithWindowSize(frameBytes), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
+	z, err := newEncoder(dst)
 	if err != nil {
 		return err
 	}

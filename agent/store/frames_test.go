@@ -2,9 +2,11 @@ package store
 
 import (
 	"bytes"
+	"encoding/base64"
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"strings"
 	"testing"
 	"testing/iotest"
@@ -179,4 +181,15 @@ func TestDirectoryReadsSingleStream(t *testing.T) {
 	setFrameSize(repo, 0)
 	c := put(t, repo, extent("S0000007.LOG"), Metadata{}, []byte("content"))
 	must(t, newStoreOn(disk, withCompression).Verify(t.Context(), c))
+}
+
+// Base64 has no repetitions, and the fastest level of zstd would leave such data as it is.
+func TestBase64IsCompressed(t *testing.T) {
+	random := make([]byte, 1<<20)
+	_, _ = rand.NewChaCha8([32]byte{}).Read(random)
+	repo := newStore(t, withCompression)
+	put(t, repo, extent("S0000001.LOG"), Metadata{}, base64.StdEncoding.AppendEncode(nil, random))
+	if m := onlyEntry(t, repo).Manifest; m.StoredBytes > m.Bytes*4/5 {
+		t.Errorf("%d bytes are stored as %d", m.Bytes, m.StoredBytes)
+	}
 }

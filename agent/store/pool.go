@@ -11,8 +11,8 @@ import (
 	"github.com/klauspost/compress/zstd"
 )
 
-// maxConcurrentPuts is how many segments one store writes at a time. Further Put calls wait.
-const maxConcurrentPuts = 4
+// MaxConcurrentPuts is how many segments one store writes at a time. Further Put calls wait.
+const MaxConcurrentPuts = 4
 
 // These limits keep the pool's memory below 100 MB on any machine. Each further store that
 // is busy at the same time adds 32 MiB.
@@ -175,11 +175,17 @@ type codec struct {
 	decoder *zstd.Decoder
 }
 
+// newEncoder returns an encoder of zstd's fastest level. On a log, the default level takes twice as
+// long, and saves less than a tenth. The option for literals keeps base64 messages compressible.
+func newEncoder(dst io.Writer) (*zstd.Encoder, error) {
+	return zstd.NewWriter(dst, zstd.WithEncoderLevel(zstd.SpeedFastest), zstd.WithAllLitEntropyCompression(true),
+		zstd.WithWindowSize(frameBytes), zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
+}
+
 // encode compresses at most frameBytes into an independent frame.
 func (c *codec) encode(plain, compressed []byte) (_ []byte, err error) {
 	if c.encoder == nil {
-		c.encoder, err = zstd.NewWriter(nil, zstd.WithEncoderLevel(zstd.SpeedDefault), zstd.WithWindowSize(frameBytes),
-			zstd.WithEncoderConcurrency(1), zstd.WithLowerEncoderMem(true))
+		c.encoder, err = newEncoder(nil)
 		if err != nil {
 			return nil, err
 		}

@@ -53,14 +53,14 @@ func (s *countingSource) Read(b []byte) (int, error) {
 	return n, err
 }
 
-// Of many simultaneous Puts, at most maxConcurrentPuts read their source at a time, and all
+// Of many simultaneous Puts, at most MaxConcurrentPuts read their source at a time, and all
 // succeed.
 func TestPutConcurrencyLimit(t *testing.T) {
 	repo := newStore(t, withCompression)
 	setFrameSize(repo, 64<<10)
 	var active, peak atomic.Int64
 	var wg sync.WaitGroup
-	const extents = 2 * maxConcurrentPuts
+	const extents = 2 * MaxConcurrentPuts
 	for i := range extents {
 		wg.Go(func() {
 			content := randomBytes(uint64(i), 300_000)
@@ -71,8 +71,8 @@ func TestPutConcurrencyLimit(t *testing.T) {
 		})
 	}
 	testrun.Wait(t, &wg)
-	if peak.Load() > maxConcurrentPuts {
-		t.Errorf("%d sources were read concurrently, want at most maxConcurrentPuts", peak.Load())
+	if peak.Load() > MaxConcurrentPuts {
+		t.Errorf("%d sources were read concurrently, want at most MaxConcurrentPuts", peak.Load())
 	}
 	copies, errs := listAll(repo, "ORDERS")
 	if len(copies) != extents || len(errs) != 0 {
@@ -87,7 +87,7 @@ func TestPutConcurrencyLimit(t *testing.T) {
 }
 
 // Puts whose sources block in Read keep some of the pool's resources. As long as there
-// are fewer than maxConcurrentPuts of them, another Put and a Verify still complete.
+// are fewer than MaxConcurrentPuts of them, another Put and a Verify still complete.
 func TestStalledSources(t *testing.T) {
 	repo := newStore(t, withCompression)
 	content := randomBytes(1, 3*frameBytes)
@@ -95,7 +95,7 @@ func TestStalledSources(t *testing.T) {
 	var wg sync.WaitGroup
 	reading := make(chan struct{})
 	stalled := make(chan struct{})
-	for i := range maxConcurrentPuts - 1 {
+	for i := range MaxConcurrentPuts - 1 {
 		wg.Go(func() {
 			signaled := false
 			stall := readerFunc(func(b []byte) (int, error) {
@@ -112,7 +112,7 @@ func TestStalledSources(t *testing.T) {
 			}
 		})
 	}
-	for range maxConcurrentPuts - 1 {
+	for range MaxConcurrentPuts - 1 {
 		testrun.Receive(t, reading)
 	}
 	put(t, repo, extent("S0000001.LOG"), Metadata{}, content)

@@ -116,7 +116,7 @@ func NewRepository(config Config) (*Repository, error) {
 func newRepository(config Config, storage storage) *Repository {
 	r := &Repository{
 		name: config.Name, path: config.Path, storage: storage, backend: config.Backend, keys: config.Keys, ledger: config.Ledger,
-		writeSlots: make(chan struct{}, maxConcurrentPuts), defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
+		writeSlots: make(chan struct{}, MaxConcurrentPuts), defaultForm: cmp.Or(config.Form, Plain), remoteLimiter: newLimiter(config.Rate),
 		fullSpeed: config.FullSpeed, gracePeriod: config.GracePeriod, checkLog: config.CheckLog, now: config.Now, requiresKey: config.RequiresKey,
 	}
 	r.localLimiter = r.remoteLimiter
@@ -129,7 +129,7 @@ func newRepository(config Config, storage storage) *Repository {
 		frameSize = 0
 	}
 	if r.backend == nil {
-		r.backend = fileBackend{storage: storage, compress: config.Compress, frameSize: frameSize, keys: config.Keys, reserve: make(frameSlots, maxConcurrentPuts)}
+		r.backend = fileBackend{storage: storage, compress: config.Compress, frameSize: frameSize, keys: config.Keys, reserve: make(frameSlots, MaxConcurrentPuts)}
 	}
 	if config.Sequential {
 		r.writeSlots = make(chan struct{}, 1)

@@ -158,7 +158,7 @@ func TestHungStoreDelaysNoOther(t *testing.T) {
 		defer repair()
 		var wg sync.WaitGroup
 		defer wg.Wait()
-		for i := range 2 * maxConcurrentPuts {
+		for i := range 2 * MaxConcurrentPuts {
 			wg.Go(func() { assertErrorIs(t, lifeOfCopy(t.Context(), hung, i+1, content), stall.ErrHung) })
 		}
 		synctest.Wait()

@@ -170,10 +170,11 @@ func archiveForever(logDir string) error {
 			return fmt.Errorf("only %d extents in %s: %w", len(names), logDir, err)
 		}
 		errs := make([]error, filledExtents)
-		for i := 0; i < filledExtents; i += 2 { // like an apply, two at a time
+		for first := 0; first < filledExtents; first += store.MaxConcurrentPuts { // like an apply
 			var wg sync.WaitGroup
-			wg.Go(func() { errs[i] = archiveOne(vault, names[i]) })
-			wg.Go(func() { errs[i+1] = archiveOne(vault, names[i+1]) })
+			for i := first; i < first+store.MaxConcurrentPuts; i++ {
+				wg.Go(func() { errs[i] = archiveOne(vault, names[i]) })
+			}
 			wg.Wait()
 		}
 		if err := errors.Join(append(errs, os.RemoveAll(vaultDir))...); err != nil {

@@ -558,7 +558,7 @@ func (s *segments) archivesAtOnce() int {
 	if s.Task.Driver.Traits().Migrates {
 		return s.removalsPerCall()
 	}
-	return 2
+	return store.MaxConcurrentPuts // some are compressed while others wait for the disk
 }
 
 // migrate has the system's storage manager move segments off disk. That does not change whether
