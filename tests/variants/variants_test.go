@@ -86,6 +86,9 @@ func TestEachVariant(t *testing.T) {
 
 func TestRandomCombinations(t *testing.T) {
 	testrun.Integration(t)
+	if *combinationsFlag == 0 {
+		t.Skip("set -combinations, or MQHK_NIGHTLY=1")
+	}
 	for number := range *combinationsFlag {
 		k := kinds[number%len(kinds)]
 		r := testrun.Rand(number)
