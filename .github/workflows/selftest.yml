@@ -14,7 +14,7 @@ on:
       tag:
         description: Tag of icr.io/ibm-messaging/mq
         type: string
-        default: 9.4.5.0-r2
+        default: 10.0.1.0-r2
 
 permissions:
   contents: read
