@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/disk"
 	"github.com/mqhk/mqhk/core/finding"
+	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -51,7 +52,11 @@ func (r *runner) lockTask(ctx context.Context, res *result, shared *targetState)
 			return ctx, nil, err
 		}
 	}
-	ctx, lock, err := r.LockWith(ctx, lease, j.target, deletes, j.host.Targets...)
+	var neighbors []mq.Target
+	if r.fileOwner(j) == j.target.Name { // the jobs of the other targets get no directory
+		neighbors = j.host.Targets
+	}
+	ctx, lock, err := r.LockWith(ctx, lease, j.target, deletes, neighbors...)
 	if err != nil {
 		return ctx, nil, err
 	}
