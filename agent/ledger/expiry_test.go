@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -177,4 +178,36 @@ func TestExpiryKeepsLongRunAndMismatch(t *testing.T) {
 		}
 	}
 	wantError(t, checkNoMismatch(ctx, l.db), "restored")
+}
+
+// BenchmarkExpire compares the expiry of one night of 30 targets in a ledger that keeps 400 nights, and in one that keeps 40.
+func BenchmarkExpire(b *testing.B) {
+	newLedger := func(nights int) (night func() time.Duration) {
+		clock := newClock()
+		l := mustOpen(b, stateDir(b), Options{Clock: clock.Now, Retention: time.Duration(nights) * oneDay})
+		night = func() time.Duration {
+			clock.Advance(oneDay)
+			for target := range testrun.Size(1, 30) {
+				r := testRecord(fmt.Sprint(clock.Now().Unix(), "-", target), clock.Now())
+				r.Targets[0].Name = fmt.Sprint("QM", target)
+				must(b, l.BeginRun(b.Context(), r))
+				must(b, l.FinishRun(b.Context(), r))
+			}
+			start := time.Now()
+			must(b, l.Expire(b.Context()))
+			return time.Since(start)
+		}
+		for range nights + 1 {
+			night()
+		}
+		return night
+	}
+	smallNight, largeNight := newLedger(testrun.Size(2, 40)), newLedger(testrun.Size(3, 400))
+	var small, large time.Duration
+	for b.Loop() {
+		small += smallNight()
+		large += largeNight()
+	}
+	b.ReportMetric(float64(large.Nanoseconds())/float64(b.N), "ns/op")
+	b.ReportMetric(large.Seconds()/small.Seconds(), "ratio")
 }
