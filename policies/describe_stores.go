@@ -8,7 +8,6 @@ import (
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
 
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
@@ -70,7 +69,7 @@ func (d *describer) sayEdit(place, block string) {
 	d.edits = append(d.edits, place+block)
 	d.say("%s", place)
 	for line := range strings.SplitSeq(string(hclwrite.Format([]byte(block))), "\n") {
-		d.say("%s%s", finding.CodeIndent, line)
+		d.say("    %s", line)
 	}
 }
 

@@ -71,7 +71,8 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 		if f.Severity == finding.Info || t.Abandoned && f.Code.Has(finding.IsAboutAttempt) {
 			continue
 		}
-		found := Found{Finding: f, NeedsApply: !rec.IsDryRun(t) && !isVerification && needsApply(f, t)}
+		f, instructions := t.WithInstructions(f)
+		found := Found{Finding: f, Instructions: instructions, NeedsApply: !rec.IsDryRun(t) && !isVerification && needsApply(f, t)}
 		if cause, ok := visibleCause(f, t); ok {
 			found.NeedsApply = false
 			found.cause = cause

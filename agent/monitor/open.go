@@ -28,6 +28,7 @@ type Observation struct {
 // Found is a warning or critical finding of an observation.
 type Found struct {
 	finding.Finding
+	Instructions finding.Instructions // for its edit, as the run has recorded them
 	// CheckedBy lists the checks that would each find it again.
 	CheckedBy  []Check
 	NeedsApply bool // no dry run makes any of them

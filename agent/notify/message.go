@@ -81,13 +81,15 @@ func excerptFinding(f fleet.Finding) fleet.Finding {
 	f.Code = finding.Code(excerpt(string(f.Code)))
 	f.Object = excerpt(f.Object)
 	f.Message = excerpt(f.Text(f.Target))
-	sentences, instructions := f.SplitRemedy()
-	instructions = escapeMarkup(plaintext.EscapeLines(instructions))
+	instructions := escapeMarkup(plaintext.EscapeLines(f.Instructions.String()))
 	if len(instructions) > maxInstructions { // a part of a block is invalid
 		instructions = "`mqhk status` shows the edit."
 	}
-	f.Remedy = plaintext.Truncate(escapeMarkup(oneLine(sentences)), maxRemedy)
-	f.Finding = f.WithInstructions(instructions)
+	f.Remedy = plaintext.Truncate(escapeMarkup(oneLine(f.Remedy)), maxRemedy)
+	if instructions != "" {
+		f.Remedy += "\n" + instructions
+	}
+	f.Instructions = nil
 	f.Edit = finding.Edit{} // its texts are not escaped
 	f.Related = nil
 	return f

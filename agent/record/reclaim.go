@@ -1,5 +1,7 @@
 package record
 
+import "github.com/mqhk/mqhk/core/finding"
+
 // Reclaim is the answer to "mqhk plan --need", which asks how to free a given amount of
 // space on a target. The answer is a list of steps, which the report calls options. The
 // operator takes one of them. It is advice only and adds no actions to the plan.
@@ -61,8 +63,10 @@ type ReclaimStep struct {
 	Prerequisites    []string     `json:"prerequisites,omitempty"` // those that are not met
 	Settings         []string     `json:"settings,omitempty"`      // the changes to the task that this step needs
 	OtherTasks       []TaskChange `json:"other_tasks,omitempty"`   // the changes to other tasks that would still keep the segments
-	// Edit has the target blocks that make these changes. It is empty if no setting changes, or if a
+	// Instructions have the target blocks that make these changes. They are empty if no setting changes, or if a
 	// prerequisite is not met.
+	Instructions finding.Instructions `json:"instructions,omitempty"`
+	// Edit is the plain text of Instructions.
 	Edit string `json:"edit,omitempty"`
 	// NewPolicy is the policy that Edit adds, if the task is in a bundled policy.
 	NewPolicy string   `json:"new_policy,omitempty"`

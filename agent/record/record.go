@@ -190,9 +190,11 @@ type Target struct {
 	LogBefore       int64             `json:"log_before,omitzero"`  // bytes of log on the system before an apply
 	Stores          []Store           `json:"stores,omitempty"`     // in a recorded run, the stores on which the result depends
 	Reclaim         *Reclaim          `json:"reclaim,omitempty"`    // ways to free space; set by plan --need
-	Afterwards      Afterwards        `json:"afterwards,omitzero"`  // only in a dry run, and absent if there is nothing to say
-	Prunes          bool              `json:"prunes,omitempty"`     // in a dry run or with a saved plan: an apply of the policy, but not of a saved plan, also deletes old copies from a store
-	Totals          Totals            `json:"totals"`
+
+	Edits      []EditInstructions `json:"edits,omitempty"`     // how to make the edits that Findings advise
+	Afterwards Afterwards         `json:"afterwards,omitzero"` // only in a dry run, and absent if there is nothing to say
+	Prunes     bool               `json:"prunes,omitempty"`    // in a dry run or with a saved plan: an apply of the policy, but not of a saved plan, also deletes old copies from a store
+	Totals     Totals             `json:"totals"`
 
 	// NeedsFirstRun is set in a plan that is not recorded, if an apply would only be a dry run.
 	NeedsFirstRun bool `json:"-"`

@@ -40,7 +40,7 @@ func row(texts ...string) (cells []cell) {
 }
 
 // instructionCells returns the instructions for an edit as lines of a list item.
-func instructionCells(instructions []finding.Paragraph) (cells []cell) {
+func instructionCells(instructions finding.Instructions) (cells []cell) {
 	for _, p := range instructions {
 		if p.IsCode {
 			cells = append(cells, styled(toneCode, p.Text))
@@ -120,8 +120,8 @@ func (d *document) citesManual() bool {
 }
 
 // addInstructions adds the instructions for an edit.
-func (d *document) addInstructions(instructions string) {
-	for _, p := range finding.Paragraphs(instructions) {
+func (d *document) addInstructions(instructions finding.Instructions) {
+	for _, p := range instructions {
 		if p.IsCode {
 			d.addCode(strings.Split(indent+strings.ReplaceAll(p.Text, "\n", "\n"+indent), "\n")...)
 		} else {

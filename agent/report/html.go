@@ -225,7 +225,7 @@ func newHTMLPage(o overview, options Options) htmlPage {
 		p.Title = o.targets[0].name
 	}
 	p.IsVerbose = options.Verbose || isOperation(o.Run)
-	p.CitesManual = p.IsVerbose || slices.ContainsFunc(p.Problems, func(p problem) bool { return CitesManual(p.Remedy) }) ||
+	p.CitesManual = p.IsVerbose || slices.ContainsFunc(p.Problems, func(p problem) bool { return CitesManual(p.Instructions.After(p.Remedy)) }) ||
 		slices.ContainsFunc(o.Targets, func(t record.Target) bool { return t.Reclaim != nil })
 	if p.IsVerbose {
 		addRunInfo(&p.RunInfo, o.Run)

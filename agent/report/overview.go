@@ -135,16 +135,39 @@ func (r result) stateCell() cell { return stateStyles[r.health.State].cell }
 
 // problem holds the findings that have the same severity, code, effect and remedy.
 type problem struct {
-	finding.Finding                     // without what differs between the occurrences
-	Occurrences     []occurrence        // worst first
-	Instructions    []finding.Paragraph // for the edit of the first remedy
-	remedies        []finding.Finding   // one for each remedy; they differ only in their commands and instructions
+	finding.Finding                      // without what differs between the occurrences
+	Occurrences     []occurrence         // worst first
+	Instructions    finding.Instructions // for the edit of the first remedy
+	remedies        []remedy             // they differ only in their commands and instructions
 
 	blocksOnlyMember bool // the other members of the group have deletes
 	namesUnit        bool // it is about a unit of work that media images could have rolled back
 	isRoutine        bool // see [finding.Finding.IsRoutine]
 	finishesRun      bool // its remedy says how to finish the run; set only in a summary
 	isUnverified     bool // see [finding.Finding.LeavesRecoveryUnverified]
+}
+
+// remedy is what to do about a finding.
+type remedy struct {
+	sentences    string
+	instructions finding.Instructions
+}
+
+func (r remedy) String() string { return r.instructions.After(r.sentences) }
+
+// remediesOf returns the remedy of f, once for each of the tasks that advises its edit.
+func remediesOf(f finding.Finding, plans []record.Target) (remedies []remedy) {
+	isSame := func(other finding.Finding) bool { return other.Subject() == f.Subject() && other.Edit == f.Edit }
+	for _, p := range plans {
+		if f.Edit != (finding.Edit{}) && slices.ContainsFunc(p.Findings, isSame) {
+			shown, instructions := p.WithInstructions(f)
+			remedies = append(remedies, remedy{shown.Remedy, instructions})
+		}
+	}
+	if len(remedies) == 0 {
+		return []remedy{{sentences: f.Remedy}}
+	}
+	return remedies
 }
 
 // occurrence is one message of a [problem], with the targets that have it.
@@ -206,6 +229,7 @@ func isOnlyOfOtherTasks(f finding.Finding, plans []record.Target) bool {
 func groupProblems(targets ...target) (problems []problem) {
 	type located struct {
 		finding.Finding
+		remedy    remedy
 		target    string
 		isBlocked bool // all deletion on the target
 	}
@@ -222,30 +246,30 @@ func groupProblems(targets ...target) (problems []problem) {
 					f.BlocksDeletion = false
 				}
 				f.Message = f.Text(t.name)
-				all = append(all, located{f, name, isBlocked})
+				for _, remedy := range remediesOf(f, r.plans) {
+					all = append(all, located{f, remedy, name, isBlocked})
+				}
 			}
 		}
 	}
 	slices.SortStableFunc(all, func(a, b located) int { return monitor.CompareFindings(a.Finding, b.Finding) })
 	common := func(f located) finding.Finding {
-		sentences, _ := f.SplitRemedy()
-		remedy := finding.ReplaceCommands(sentences, func(string) string { return "" }) // they name the target
-		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: remedy}
+		sentences := finding.ReplaceCommands(f.remedy.sentences, func(string) string { return "" }) // they name the target
+		return finding.Finding{Code: f.Code, Severity: f.Severity, BlocksDeletion: f.BlocksDeletion, Remedy: sentences}
 	}
 	for _, alike := range repeat.Group(all, common) {
 		p := problem{Finding: common(alike[0]), isRoutine: alike[0].IsRoutine()}
 		p.blocksOnlyMember = p.BlocksDeletion && !slices.ContainsFunc(alike, func(f located) bool { return f.isBlocked || f.Object == "" })
 		p.isUnverified = slices.ContainsFunc(alike, located.LeavesRecoveryUnverified)
 		p.namesUnit = slices.ContainsFunc(alike, func(f located) bool { return f.Object == finding.ActiveLog })
-		for _, same := range repeat.Group(alike, func(f located) string { return f.Remedy }) {
-			p.remedies = append(p.remedies, same[0].Finding)
+		for _, same := range repeat.Group(alike, func(f located) string { return f.remedy.String() }) {
+			p.remedies = append(p.remedies, same[0].remedy)
 		}
-		sentences, instructions := p.remedies[0].SplitRemedy()
-		p.Remedy = sentences
-		p.Instructions = finding.Paragraphs(instructions)
+		p.Remedy = p.remedies[0].sentences
+		p.Instructions = p.remedies[0].instructions
 		switch {
 		case len(p.remedies) == 1:
-		case instructions != "": // a block may have further settings of its target
+		case len(p.Instructions) > 0: // a block may have further settings of its target
 			p.Remedy += " Do not copy this edit to another target: a report with --target has the edit for each."
 		default:
 			p.Remedy += " Do likewise for the others."

@@ -112,15 +112,20 @@ func (o overview) addOption(d *document, plan record.Target, name string, step r
 		d.addParagraph(plain(step.GivesUp))
 	}
 	for _, missing := range step.Prerequisites {
-		sentence, example, _ := strings.Cut(missing, "\n")
+		sentence, example, hasExample := strings.Cut(missing, "\n")
 		d.addParagraph(styled(toneError, "Prerequisite not met: "+sentence))
-		d.addInstructions(example)
+		if hasExample {
+			d.addCode(strings.Split(example, "\n")...)
+		}
 	}
 	if len(step.Prerequisites) > 0 {
 		d.addParagraph(plain("Once that is corrected, look at the options again."))
 		return
 	}
-	d.addInstructions(step.Edit)
+	d.addInstructions(step.Instructions)
+	if len(step.Instructions) == 0 && step.Edit != "" { // recorded by version 0.6.0 or earlier
+		d.addCode(strings.Split(step.Edit, "\n")...)
+	}
 	d.addCode(o.optionCommands(plan, step)...)
 	if step.Afterwards != "" {
 		d.addParagraph(plain("Afterwards: " + step.Afterwards))

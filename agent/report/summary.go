@@ -364,10 +364,9 @@ func addProblems(d *document, problems []problem, skipped []record.Skipped, deta
 		}
 		isOfOneTarget := len(p.Occurrences) == 1 && len(p.Occurrences[0].Targets) == 1 // then its tasks differ
 		if len(p.remedies) > 1 && (detail == withAllRemedies || p.finishesRun && isOfOneTarget) {
-			for _, f := range p.remedies {
-				sentences, instructions := f.SplitRemedy()
-				item = append(item, plain("Remedy: "+sentences))
-				item = append(item, instructionCells(finding.Paragraphs(instructions))...)
+			for _, r := range p.remedies {
+				item = append(item, plain("Remedy: "+r.sentences))
+				item = append(item, instructionCells(r.instructions)...)
 			}
 		} else if p.Remedy != "" && (inFull || p.Severity >= finding.Critical || p.finishesRun || i == 0 && p.Severity == finding.Warning) {
 			item = append(item, plain("Remedy: "+p.Remedy))

@@ -5,6 +5,7 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/agent/internal/editor"
+	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/repeat"
@@ -23,15 +24,25 @@ func (r *runner) completeRemedies(ctx context.Context, results []result) {
 		var withEdit []editor.Reported
 		for _, res := range ofTarget {
 			for i, f := range res.record.Findings { // some were added after planning
-				f = r.withModeRemedy(res.job, f, res.record.Findings).WithInstructions("").CompleteRemedy(target)
+				f, _ = f.CutOldInstructions() // it may come from a saved plan
+				f = r.withModeRemedy(res.job, f, res.record.Findings).CompleteRemedy(target)
 				res.record.Findings[i] = f
 				if f.Edit != (finding.Edit{}) {
-					withEdit = append(withEdit, editor.Reported{Finding: &res.record.Findings[i], Task: res.job.name()})
+					withEdit = append(withEdit, editor.Reported{Finding: f, Task: res.job.name()})
 				}
 			}
 		}
-		if len(withEdit) > 0 {
-			r.Editor.Complete(target, r.instancesOf(ctx, target), withEdit)
+		if len(withEdit) == 0 {
+			continue
+		}
+		instructions := r.Editor.Instruct(target, r.instancesOf(ctx, target), withEdit)
+		for _, res := range ofTarget {
+			res.record.Edits = nil
+			for _, edit := range repeat.Distinct(res.record.Findings, func(f finding.Finding) finding.Edit { return f.Edit }) {
+				if found, ok := instructions[editor.TaskEdit{Task: res.job.name(), Edit: edit}]; ok {
+					res.record.Edits = append(res.record.Edits, record.EditInstructions{Edit: edit, Instructions: found})
+				}
+			}
 		}
 	}
 }

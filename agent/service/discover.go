@@ -13,7 +13,6 @@ import (
 
 	"github.com/mqhk/mqhk/agent/internal/drivers"
 	"github.com/mqhk/mqhk/agent/platform"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/shell"
 	"github.com/mqhk/mqhk/policies"
@@ -107,17 +106,17 @@ func Reaches(configured, used *policies.Connection, data string) bool {
 }
 
 // howToAdd implements [fleet.Config.HowToAdd].
-func (s *Session) howToAdd(beside policies.Target) string {
+func (s *Session) howToAdd(beside policies.Target) (sentence, command string) {
 	words, hasCommand := s.initCommand(beside)
 	line, isPrintable := shell.Line(words...)
 	if !hasCommand || !isPrintable {
-		return ""
+		return "", ""
 	}
 	where := ""
 	if s.isOnOtherHost(beside.Name) {
 		where = " on that host"
 	}
-	return "To add it, run this command" + where + ", with --all if the queue manager is stopped or a standby:\n" + finding.CodeIndent + line
+	return "To add it, run this command" + where + ", with --all if the queue manager is stopped or a standby:", line
 }
 
 // initCommand returns the mqhk init that uses the connection of a target. It returns false if flags

@@ -15,7 +15,6 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/report"
-	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/plaintext"
 )
@@ -33,25 +32,17 @@ var (
 // first use, because every plugin process loads this package.
 var templates = sync.OnceValue(func() *template.Template {
 	return template.Must(report.ParseTemplates().Funcs(template.FuncMap{
-		"status":    newBadge,
-		"states":    func() []monitor.State { return monitor.States },
-		"time":      formatTime,
-		"agentTime": formatAgentTime,
-		"runTime":   formatRunTime,
-		"duration":  formatDuration,
-		"bytes":     humanize.Bytes,
-		"comma":     humanize.Comma[int],
-		"count":     humanize.Count[int],
-		"add":       func(a, b int) int { return a + b },
-		"join":      func(items []string) string { return strings.Join(items, ", ") },
-		"sentences": func(f finding.Finding) string {
-			sentences, _ := f.SplitRemedy()
-			return sentences
-		},
-		"instructions": func(f finding.Finding) []finding.Paragraph {
-			_, instructions := f.SplitRemedy()
-			return finding.Paragraphs(instructions)
-		},
+		"status":     newBadge,
+		"states":     func() []monitor.State { return monitor.States },
+		"time":       formatTime,
+		"agentTime":  formatAgentTime,
+		"runTime":    formatRunTime,
+		"duration":   formatDuration,
+		"bytes":      humanize.Bytes,
+		"comma":      humanize.Comma[int],
+		"count":      humanize.Count[int],
+		"add":        func(a, b int) int { return a + b },
+		"join":       func(items []string) string { return strings.Join(items, ", ") },
 		"targetURL":  targetURL,
 		"pathEscape": url.PathEscape,
 		"statusText": http.StatusText,

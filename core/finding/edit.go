@@ -10,7 +10,7 @@ import (
 
 // Edit is the change of one setting that a remedy advises. It is meant for the task that has
 // reported the finding, and only on the finding's target. The agent turns it into a target block,
-// which it adds to the remedy.
+// which it shows below the remedy.
 type Edit struct {
 	// Setting is an argument of the task, such as "recovery_window", or of a block in the task, such as
 	// "limits.max_percent" or "config.interval".
@@ -66,56 +66,53 @@ func (f Finding) WithEdit(edit Edit) Finding {
 	return f
 }
 
-// SplitRemedy returns the sentences of the remedy, and the instructions for its edit. Those are the
-// lines after the first. They are empty if there is no edit, or the agent has not added them yet.
-func (f Finding) SplitRemedy() (sentences, instructions string) {
-	if f.Edit == (Edit{}) {
-		return f.Remedy, ""
-	}
-	sentences, instructions, _ = strings.Cut(f.Remedy, "\n")
-	return sentences, instructions
-}
+// Instructions follow the sentences of a remedy. They give the exact blocks or commands, and say where these belong.
+type Instructions []Paragraph
 
-// WithInstructions returns f with other instructions for its edit; see [Finding.SplitRemedy].
-func (f Finding) WithInstructions(instructions string) Finding {
-	sentences, _ := f.SplitRemedy()
-	f.Remedy = joinRemedy(sentences, instructions)
-	return f
-}
-
-// AddToRemedy returns f with one more sentence in its remedy, before any instructions.
-func (f Finding) AddToRemedy(sentence string) Finding {
-	sentences, instructions := f.SplitRemedy()
-	f.Remedy = joinRemedy(strings.TrimSpace(sentences+" "+sentence), instructions)
-	return f
-}
-
-func joinRemedy(sentences, instructions string) string {
-	if instructions == "" {
-		return sentences
-	}
-	return sentences + "\n" + instructions
-}
-
-// CodeIndent begins each line of the instructions that belongs in a policy file.
-const CodeIndent = "    "
-
-// Paragraph is a part of the instructions for an edit.
+// Paragraph is a part of [Instructions].
 type Paragraph struct {
-	Text   string
-	IsCode bool // Text is a block with several lines, and must be shown as it is
+	Text   string `json:"text"`              // sentences, or code
+	IsCode bool   `json:"is_code,omitempty"` // Text may have several lines, and must be shown as it is
 }
 
-// Paragraphs divides instructions into their sentences and blocks. The blocks lose [CodeIndent].
-func Paragraphs(instructions string) []Paragraph {
-	var all []Paragraph
-	for line := range strings.Lines(instructions) {
-		text, isCode := strings.CutPrefix(strings.TrimSuffix(line, "\n"), CodeIndent)
-		if last := len(all) - 1; isCode && last >= 0 && all[last].IsCode {
-			all[last].Text += "\n" + text
-		} else {
-			all = append(all, Paragraph{Text: text, IsCode: isCode})
-		}
+// Sayf adds a paragraph of sentences.
+func (in *Instructions) Sayf(format string, args ...any) {
+	*in = append(*in, Paragraph{Text: fmt.Sprintf(format, args...)})
+}
+
+// AddCode adds text that the operator is to copy.
+func (in *Instructions) AddCode(text string) {
+	*in = append(*in, Paragraph{Text: text, IsCode: true})
+}
+
+// After returns the plain text of a remedy that is followed by the instructions.
+func (in Instructions) After(remedy string) string {
+	if len(in) == 0 {
+		return remedy
 	}
-	return all
+	return remedy + "\n" + in.String()
+}
+
+// String returns the instructions as plain text. Each paragraph begins a line, and code is indented.
+func (in Instructions) String() string {
+	const indent = "    "
+	var lines []string
+	for _, p := range in {
+		if p.IsCode {
+			p.Text = indent + strings.ReplaceAll(p.Text, "\n", "\n"+indent)
+		}
+		lines = append(lines, p.Text)
+	}
+	return strings.Join(lines, "\n")
+}
+
+// CutOldInstructions is for a stored finding. Up to version 0.6.0, the instructions for an edit were
+// further lines of the remedy. They become one paragraph, which is shown as it is.
+func (f Finding) CutOldInstructions() (Finding, Instructions) {
+	sentences, lines, hasLines := strings.Cut(f.Remedy, "\n")
+	if !hasLines || f.Edit == (Edit{}) {
+		return f, nil
+	}
+	f.Remedy = sentences
+	return f, Instructions{{Text: lines, IsCode: true}}
 }

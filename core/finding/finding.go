@@ -68,7 +68,7 @@ type Finding struct {
 	Object         string      `json:"object,omitempty"`          // what it is about, such as a structure or a store; empty for the whole target
 	Measurement    Measurement `json:"measurement,omitzero"`      // the value that caused it, if any
 	Message        string      `json:"message"`                   // what was observed
-	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do; with an edit, further lines have the target block
+	Remedy         string      `json:"remedy,omitempty"`          // what the operator should do
 	Edit           Edit        `json:"edit,omitzero"`             // the setting that the remedy advises to change, if any
 }
 
@@ -326,6 +326,12 @@ func (f Finding) Blocking() Finding {
 func (f Finding) WithRemedy(format string, args ...any) Finding {
 	f.Edit = Edit{}
 	f.Remedy = fmt.Sprintf(format, args...)
+	return f
+}
+
+// AddToRemedy returns f with one more sentence in its remedy.
+func (f Finding) AddToRemedy(sentence string) Finding {
+	f.Remedy = strings.TrimSpace(f.Remedy + " " + sentence)
 	return f
 }
 

@@ -21,9 +21,6 @@ import (
 //
 // The catalog's advice for the platform is added, unless [Finding.WithRemedy] was used.
 func (f Finding) CompleteRemedy(target mq.Target) Finding {
-	if _, instructions := f.SplitRemedy(); instructions != "" { // the agent adds them last
-		return f
-	}
 	entry, isKnown := Lookup(f.Code)
 	if !isKnown { // a third-party plugin documents its own codes
 		return f

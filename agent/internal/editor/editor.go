@@ -52,11 +52,10 @@ type Request struct {
 
 // Plan is the answer to a [Request].
 type Plan struct {
-	// Instructions are the lines for the operator; see [finding.Paragraphs]. They are empty if the
-	// configuration already has the values.
-	Instructions string
-	// Undo has the sentences that say when and how to undo the temporary edits, if any. They end the Instructions.
-	Undo    string
+	// Instructions are empty if the configuration already has the values.
+	Instructions finding.Instructions
+	// Undo has the sentences that say when and how to undo the temporary edits, if any.
+	Undo    []string
 	Changes []Change
 	// NewPolicy is the name of the policy to write, if the task is in a bundled one and must be replaced.
 	NewPolicy string
@@ -109,47 +108,48 @@ func (e Editor) Plan(r Request) (Plan, error) {
 	}
 	r.Edits = edits
 
-	var plan Plan
-	instances := e.instances(r)
-	for _, instance := range instances {
-		plan.Changes = append(plan.Changes, e.changesOn(instance, own, r)...)
+	var changes []Change
+	for _, instance := range e.instances(r) {
+		changes = append(changes, e.changesOn(instance, own, r)...)
 	}
-	if len(plan.Changes) == 0 {
-		return plan, nil
+	return e.planChanges(r, changes)
+}
+
+// planChanges returns the instructions for the changes that a request has led to.
+func (e Editor) planChanges(r Request, changes []Change) (Plan, error) {
+	if len(changes) == 0 {
+		return Plan{}, nil
 	}
-	var lines []string
+	plan := Plan{Changes: changes, Undo: undoSentences(changes)}
 	policyOf := func(c Change) policies.Position { return c.Policy.At }
-	for _, ofPolicy := range repeat.Group(plan.Changes, policyOf) {
-		more, err := e.describePolicy(&plan, r, ofPolicy)
-		if err != nil {
-			return Plan{Changes: plan.Changes}, err
+	for _, ofPolicy := range repeat.Group(changes, policyOf) {
+		if err := e.describePolicy(&plan, r, ofPolicy); err != nil {
+			return Plan{Changes: changes}, err
 		}
-		lines = append(lines, more...)
 	}
-	if slices.ContainsFunc(plan.Changes, func(c Change) bool { return c.isFirstWindow }) {
-		lines = append(lines, fmt.Sprintf(`Without a recovery_window, no log of %s is deleted. "16d" keeps the log of all backups of the last 16 days, `+
+	out := &plan.Instructions
+	if slices.ContainsFunc(changes, func(c Change) bool { return c.isFirstWindow }) {
+		out.Sayf(`Without a recovery_window, no log of %s is deleted. "16d" keeps the log of all backups of the last 16 days, `+
 			`and needs room for 18 days of log. If you never roll a backup forward, write "0s" instead: every backup without a note then loses its log. `+
-			"If a script cleans this log, first read docs/guides/going-live.md.", r.Target.Name))
+			"If a script cleans this log, first read docs/guides/going-live.md.", r.Target.Name)
 	}
-	if slices.ContainsFunc(plan.Changes, Change.startsDeletingFiles) {
-		lines = append(lines, fmt.Sprintf("If other queue managers are on the host of %s, mqhk then deletes their old FDC and trace files too, "+
-			"because they share those directories.", r.Target.Name))
+	if slices.ContainsFunc(changes, Change.startsDeletingFiles) {
+		out.Sayf("If other queue managers are on the host of %s, mqhk then deletes their old FDC and trace files too, "+
+			"because they share those directories.", r.Target.Name)
 	}
+	instances := e.instances(r)
 	if len(instances) > 1 {
-		lines = append(lines, fmt.Sprintf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances))))
+		out.Sayf("%s are instances of one queue manager, so they need the same settings.", humanize.List(names(instances)))
 	}
 	if slices.ContainsFunc(instances[1:], e.isOnOtherHost) {
-		lines = append(lines, fmt.Sprintf("Also list the instances in the policy, because a host that does not know a name deletes no log: elsewhere = %s", policies.FormatValue(0, names(instances))))
+		out.Sayf("Also list the instances in the policy, because a host that does not know a name deletes no log: elsewhere = %s", policies.FormatValue(0, names(instances)))
 	}
 	if e.hasNamesake(r.Target, instances) || e.Config.Ledger.IsShared() && len(instances) <= len(r.SameLog) {
-		lines = append(lines, fmt.Sprintf("If another target is a standby of %s, give it the same block.", r.Target.Name))
+		out.Sayf("If another target is a standby of %s, give it the same block.", r.Target.Name)
 	}
 	if e.HasOtherHosts || len(r.SameLog) > 0 || r.Target.HACluster {
-		lines = append(lines, fmt.Sprintf("If mqhk runs on several hosts for %s, edit the files on all of them.", r.Target.ManagerName()))
+		out.Sayf("If mqhk runs on several hosts for %s, edit the files on all of them.", r.Target.ManagerName())
 	}
-	undo := undoSentences(plan.Changes)
-	plan.Undo = strings.Join(undo, "\n")
-	plan.Instructions = strings.Join(append(lines, undo...), "\n")
 	return plan, nil
 }
 
@@ -408,8 +408,9 @@ func parseLike(sample any, edit finding.Edit) any {
 	return value
 }
 
-// describePolicy returns the instructions for the changes to one policy.
-func (e Editor) describePolicy(plan *Plan, r Request, changes []Change) ([]string, error) {
+// describePolicy adds the instructions for the changes to one policy.
+func (e Editor) describePolicy(plan *Plan, r Request, changes []Change) error {
+	out := &plan.Instructions
 	byTarget := repeat.Group(changes, func(c Change) string { return c.Target.Name })
 	if bundled := changes[0].Policy; bundled.Bundled {
 		targets := repeat.Distinct(changes, func(c Change) string { return c.Target.Name })
@@ -422,29 +423,31 @@ func (e Editor) describePolicy(plan *Plan, r Request, changes []Change) ([]strin
 			lead += ", and use it instead:"
 			plan.NewPolicy = name
 		}
-		return append([]string{lead}, indent(text)...), err
+		out.Sayf("%s", lead)
+		out.AddCode(text)
+		return err
 	}
-	var lines []string
 	for _, onTarget := range byTarget {
 		policy, target := onTarget[0].Policy, onTarget[0].Target.Name
 		text, err := e.Config.TargetBlock(policy, target, blockChanges(onTarget))
 		if err != nil {
-			return nil, err
+			return err
 		}
-		lead := fmt.Sprintf("Add this block inside policy %q (%s):", policy.Name, policy.At.File)
-		if policy.Target != "" {
-			lead = fmt.Sprintf("In policy %q (%s), replace the block for %s with this one:", policy.Name, policy.At.File, target)
+		if policy.Target == "" {
+			out.Sayf("%s", insidePolicy(policy))
+		} else {
+			out.Sayf("In policy %q (%s), replace the block for %s with this one:", policy.Name, policy.At.File, target)
 		}
-		lines = append(append(lines, lead), indent(text)...)
+		out.AddCode(text)
 		if policy.BlockHasComments() {
-			lines = append(lines, "Keep the comments of the old block.")
+			out.Sayf("Keep the comments of the old block.")
 		}
 	}
-	return lines, nil
+	return nil
 }
 
-func indent(text string) []string {
-	return strings.Split(finding.CodeIndent+strings.ReplaceAll(text, "\n", "\n"+finding.CodeIndent), "\n")
+func insidePolicy(p policies.Policy) string {
+	return fmt.Sprintf("Add this block inside policy %q (%s):", p.Name, p.At.File)
 }
 
 func blockChanges(changes []Change) []policies.Change {
@@ -538,41 +541,47 @@ func undoSteps(changes []Change, where string, hasOthers bool) []string {
 
 // Reported is a finding with the task that has reported it.
 type Reported struct {
-	*finding.Finding
+	finding.Finding
 	Task string // POLICY/TASK
 }
 
-// Complete adds the instructions for their edits to the remedies of the findings of one target, or
-// replaces older instructions. A finding whose task is unknown stays as it is. sameLog is as in [Request].
-func (e Editor) Complete(target mq.Target, sameLog []string, findings []Reported) {
-	type key struct {
-		task string
-		edit finding.Edit
-	}
+// TaskEdit is an edit that is meant for one task.
+type TaskEdit struct {
+	Task string // POLICY/TASK
+	Edit finding.Edit
+}
+
+// Instruct returns the instructions for the edits in the findings of one target. It leaves out
+// those of an unknown task. sameLog is as in [Request].
+func (e Editor) Instruct(target mq.Target, sameLog []string, findings []Reported) map[TaskEdit]finding.Instructions {
 	lacksWindow := slices.ContainsFunc(findings, func(f Reported) bool { return f.Code == finding.WindowMissing })
 	findings = slices.DeleteFunc(slices.Clone(findings), func(f Reported) bool { return f.Edit == finding.Edit{} })
-	var withBlock []Reported
-	for _, alike := range repeat.Group(findings, func(f Reported) key { return key{f.Task, f.Edit} }) {
-		edit := alike[0].Edit
-		plan, err := e.Plan(Request{Target: target, SameLog: sameLog, Task: alike[0].Task, Edits: []finding.Edit{edit}, LacksWindow: lacksWindow})
-		instructions := plan.Instructions
+	all := map[TaskEdit]finding.Instructions{}
+	var withBlock []TaskEdit
+	for _, advised := range repeat.Distinct(findings, func(f Reported) TaskEdit { return TaskEdit{f.Task, f.Edit} }) {
+		plan, err := e.Plan(Request{Target: target, SameLog: sameLog, Task: advised.Task, Edits: []finding.Edit{advised.Edit}, LacksWindow: lacksWindow})
+		out := plan.Instructions
 		switch {
 		case errors.Is(err, ErrUnknownTask):
 			continue
 		case err != nil:
-			instructions = fmt.Sprintf("That edit is not possible yet: %v.", err)
-		case instructions == "":
-			instructions = fmt.Sprintf("The present configuration of %s needs no such edit.", target.Name)
+			out.Sayf("That edit is not possible yet: %v.", err)
+		case len(out) == 0:
+			out.Sayf("The present configuration of %s needs no such edit.", target.Name)
 		default:
-			withBlock = append(withBlock, alike...)
+			withBlock = append(withBlock, advised)
 		}
-		for _, f := range alike {
-			*f.Finding = f.WithInstructions(instructions)
+		for _, sentence := range plan.Undo {
+			out.Sayf("%s", sentence)
+		}
+		all[advised] = out
+	}
+	if len(repeat.Distinct(withBlock, func(advised TaskEdit) string { return all[advised].String() })) > 1 {
+		for _, advised := range withBlock {
+			out := all[advised]
+			out.Sayf("A policy can have only one block for %s. If you follow another remedy too, merge the blocks.", target.Name)
+			all[advised] = out
 		}
 	}
-	if len(repeat.Distinct(withBlock, func(f Reported) string { return f.Remedy })) > 1 {
-		for _, f := range withBlock {
-			f.Remedy += fmt.Sprintf("\nA policy can have only one block for %s. If you follow another remedy too, merge the blocks.", target.Name)
-		}
-	}
+	return all
 }

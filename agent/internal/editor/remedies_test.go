@@ -343,7 +343,7 @@ func (s editSite) follow(t *testing.T, edit finding.Edit, task string, before ma
 	if name == "QM1" {
 		request.SameLog = s.sameLog
 	}
-	instructions := c.plan(request).Instructions
+	instructions := c.plan(request).Instructions.String()
 	if instructions == "" && s.mayHaveValue {
 		return
 	}
@@ -368,7 +368,7 @@ func (s editSite) follow(t *testing.T, edit finding.Edit, task string, before ma
 		}
 	}
 	request.Task = policy + "/" + task
-	if again := c.plan(request).Instructions; again != "" {
+	if again := c.plan(request).Instructions.String(); again != "" {
 		t.Errorf("after the edit, the advice is:\n%s", again)
 	}
 }

@@ -21,7 +21,9 @@ type Finding struct {
 	// the same problem is not recorded, so this may be hours before [Target.Observed].
 	Observed time.Time `json:"observed,omitzero"`
 	finding.Finding
-	NeedsApply bool `json:"needs_apply,omitempty"` // a dry run cannot end it
+	// Instructions continue the remedy, for example with the target block for the edit.
+	Instructions finding.Instructions `json:"instructions,omitempty"`
+	NeedsApply   bool                 `json:"needs_apply,omitempty"` // a dry run cannot end it
 	// Related are its copies from other tasks, and its effects; see [Group].
 	Related []Finding `json:"related,omitempty"`
 
@@ -105,6 +107,9 @@ func (f Finding) EffectSummary() []string {
 	}
 	return lines
 }
+
+// FullRemedy returns the remedy and its instructions as plain text.
+func (f Finding) FullRemedy() string { return f.Instructions.After(f.Remedy) }
 
 // Line returns the code and the message.
 func (f Finding) Line() string {

@@ -52,9 +52,9 @@ type Config struct {
 
 	// Configured has all targets of a valid configuration, selected or not. If it is set, so is HowToAdd.
 	Configured []policies.Target
-	// HowToAdd returns the remedy with the command that adds the other queue managers of a target's host,
-	// or "" if there is no such command.
-	HowToAdd func(policies.Target) string
+	// HowToAdd returns the command that adds the other queue managers of a target's host, and the
+	// sentence that introduces it. Both are empty if there is no such command.
+	HowToAdd func(policies.Target) (sentence, command string)
 
 	// The functions may be nil.
 

@@ -62,7 +62,7 @@ func (r neighborReport) take(target mq.Target) (findings []Finding) {
 			continue
 		}
 		if warning, isWanted := r.warning(n, beside); isWanted {
-			findings = append(findings, Finding{Target: target.Name, Finding: warning})
+			findings = append(findings, warning)
 		}
 	}
 	return findings
@@ -89,10 +89,10 @@ func (r neighborReport) mayReach(namesake policies.Target, n observe.Neighbor, b
 
 // warning returns false for a former target of the same host that the status still lists itself, or that
 // an operator has retired as one that lives on.
-func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (finding.Finding, bool) {
+func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (Finding, bool) {
 	label := policies.LabelFor(n.Name)
 	byHand := fmt.Sprintf("Add a block for it, like that of %s at %s. It then goes live if a policy in mode apply covers it.", beside.Name, beside.At)
-	add := cmp.Or(r.config.HowToAdd(beside), byHand)
+	add, command := r.config.HowToAdd(beside)
 	leave := `To leave it alone, add it, and put its name in "exclude" in the policy.`
 	_, isInUse := r.byLabel[label]
 	former := r.watches[label]
@@ -101,13 +101,19 @@ func (r neighborReport) warning(n observe.Neighbor, beside policies.Target) (fin
 	case isInUse:
 		leave = `Another target has this name, so this one needs a label. To leave it alone, add it, and put that label in "exclude" in the policy.`
 	case wasHere && (former.Retired == nil && former.Managed || former.Retired != nil && former.Retired.KeepsCopies):
-		return finding.Finding{}, false
+		return Finding{}, false
 	case former.Retired != nil:
 		// "mqhk target retire --undo" would let init add it, but also keep the deleted queue manager's copies for ever.
 		add = "A retired target has this name, so init skips it. " + byHand
+		command = ""
 	}
 	f := finding.New(finding.NotConfigured, "the queue manager %s on the same host is not configured, and MQ never removes its log", n.Name)
-	return f.About(n.Name).WithRemedy("%s\n%s", add, leave), true
+	warning := Finding{Target: beside.Name, Finding: f.About(n.Name).WithRemedy("%s", cmp.Or(add, byHand))}
+	if command != "" {
+		warning.Instructions.AddCode(command)
+	}
+	warning.Instructions.Sayf("%s", leave)
+	return warning, true
 }
 
 // isLeftAlone reports whether the status omits a target that no task matches. An exclusion applies

@@ -22,7 +22,7 @@ func TestNeighborWithTheNameOfAFormerTarget(t *testing.T) {
 		"lives on, on another host":  {record.Watch{Machine: "mq2", Retired: &record.Retirement{KeepsCopies: true}}, "A retired"},
 		"retired as deleted":         {record.Watch{Machine: "mq1", Retired: &record.Retirement{}}, "A retired"},
 	} {
-		f := New(nil, Config{HowToAdd: func(policies.Target) string { return "Add it." }})
+		f := New(nil, Config{HowToAdd: func(policies.Target) (string, string) { return "Add it:", "mqhk init" }})
 		f.watches = map[string]record.Watch{"QM1": {Machine: "mq1"}, "QM2": test.former}
 		warning, isWanted := f.newNeighborReport().warning(observe.Neighbor{Name: "QM2", LogGrows: true}, policies.Target{Name: "QM1"})
 		if isWanted != (test.want != noWarning) || !strings.HasPrefix(warning.Remedy, test.want) {

@@ -337,11 +337,16 @@ func (f *Fleet) openFindings(target mq.Target, tasks []expectedTask, e monitor.E
 // the target's block since then, and an outdated block would undo that change.
 func (f *Fleet) renewInstructions(target mq.Target, findings []Finding) {
 	var reported []editor.Reported
-	for i := range findings {
-		reported = append(reported, editor.Reported{Finding: &findings[i].Finding, Task: findings[i].Task})
+	for _, found := range findings {
+		reported = append(reported, editor.Reported{Finding: found.Finding, Task: found.Task})
 	}
 	sameLog := slices.DeleteFunc(f.sameLog(target.Name), func(name string) bool { return f.watches[name].Retired != nil })
-	f.config.Editor.Complete(target, sameLog, reported)
+	renewed := f.config.Editor.Instruct(target, sameLog, reported)
+	for i, found := range findings {
+		if instructions, ok := renewed[editor.TaskEdit{Task: found.Task, Edit: found.Edit}]; ok {
+			findings[i].Instructions = instructions
+		}
+	}
 }
 
 func recoveryFindings(open []Finding) []finding.Finding {
@@ -357,7 +362,7 @@ func recoveryFindings(open []Finding) []finding.Finding {
 // describe returns an open finding with a remedy that says why it has not ended yet.
 func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []expectedTask) Finding {
 	source := open.Source
-	described := Finding{Target: target.Name, Task: source.Task, Run: source.Run, Finding: open.Finding, NeedsApply: open.NeedsApply}
+	described := Finding{Target: target.Name, Task: source.Task, Run: source.Run, Finding: open.Finding, Instructions: open.Instructions, NeedsApply: open.NeedsApply}
 	described.countsForRecovery = !open.IgnoredForRecovery
 	if source.Task == "" {
 		return described
@@ -375,6 +380,7 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 	switch {
 	case prune >= 0:
 		described.Finding = described.WithRemedy("%s", monitor.PruneRemedy("{target}", tasks[prune].Store))
+		described.Instructions = nil
 	case f.watches[target.Name].Standby && open.SurvivesFailover():
 		described.Finding = described.AddToRemedy("This instance is now a standby. The finding moves to the target of the active instance once a run has checked that target.")
 	case open.NeedsApply:

@@ -164,17 +164,16 @@ func (r Request) describeLoss(step recovery.Step, usableSince time.Time) string 
 }
 
 const howToDeclareStore = "no store is declared to which mqhk can copy log. Create a directory on another disk that only mqhk's user can read, " +
-	"and declare it in a file of the configuration, outside any policy:\n" +
-	finding.CodeIndent + "store \"vault\" {\n" +
-	finding.CodeIndent + "  kind = \"directory\"\n" +
-	finding.CodeIndent + "  path = \"/backup/mqhk\"\n" +
-	"%s" +
-	finding.CodeIndent + "}"
+	`and declare it in a file of the configuration, outside any policy:
+  store "vault" {
+    kind = "directory"
+    path = "/backup/mqhk"
+%s  }`
 
 // storeObstacles says why the copies of a step cannot be made.
 func (r Request) storeObstacles(ctx context.Context, store storecheck.Checker, logPath string, step recovery.Step) []string {
 	if store.Task.Store == "" && r.Task.Driver.Traits().UsesSaveFiles {
-		return []string{fmt.Sprintf(howToDeclareStore, finding.CodeIndent+"  library = \"MQHKSAVF\" # a library for save files, best in another ASP\n")}
+		return []string{fmt.Sprintf(howToDeclareStore, "    library = \"MQHKSAVF\" # a library for save files, best in another ASP\n")}
 	}
 	if store.Task.Store == "" {
 		return []string{fmt.Sprintf(howToDeclareStore, "")}
@@ -266,7 +265,8 @@ func (r Request) addEdit(entry *record.ReclaimStep, step recovery.Step) {
 		entry.Prerequisites = append(entry.Prerequisites, err.Error())
 	}
 	if len(entry.Prerequisites) == 0 {
-		entry.Edit = strings.TrimSuffix(plan.Instructions, "\n"+plan.Undo)
+		entry.Instructions = plan.Instructions
+		entry.Edit = plan.Instructions.String()
 		entry.NewPolicy = plan.NewPolicy
 		entry.Afterwards = r.describeAfterwards(step, plan)
 	}
@@ -292,9 +292,7 @@ func (r Request) describeAfterwards(step recovery.Step, plan editor.Plan) string
 		sentences = append(sentences, "The queue manager keeps some of the extents for reuse. "+
 			"To see their space as free, enter `RESET QMGR TYPE(REDUCELOG) REDUCE(MAX)` in runmqsc.")
 	}
-	if plan.Undo != "" {
-		sentences = append(sentences, strings.Split(plan.Undo, "\n")...)
-	}
+	sentences = append(sentences, plan.Undo...)
 	if step.UsesStore && len(step.Copies) > 0 {
 		sentences = append(sentences, "The store stays, because recoveries now need its copies. `mqhk policy validate` says whether it is pruned.")
 	}

@@ -383,7 +383,7 @@ func writeOpenActions(out *cliutil.Text, label string, actions []service.Unresol
 // writeStatusFindings writes a line for each cause, except that similar ones share a line,
 // and each remedy once, followed by the effects.
 func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bool) {
-	for _, related := range repeat.Group(findings, func(f fleet.Finding) string { return f.Severity.String() + f.Remedy }) {
+	for _, related := range repeat.Group(findings, func(f fleet.Finding) string { return f.Severity.String() + f.FullRemedy() }) {
 		out.Printf("\n")
 		for _, similar := range groupSimilar(related, verbose) {
 			f := similar[0]
@@ -394,25 +394,28 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 			out.Statusf(stateStatus(monitor.StateOf(f.Severity, true)), " ")
 			out.Wrapped(continuation, strings.ReplaceAll(text, "\n", "; ")+describeRun(f, verbose))
 		}
-		writeRemedy(out, related[0].Remedy)
+		writeRemedy(out, related[0])
 		for _, f := range related {
 			writeEffects(out, f, verbose)
 		}
 	}
-	if slices.ContainsFunc(findings, func(f fleet.Finding) bool { return report.CitesManual(f.Remedy) }) {
+	if slices.ContainsFunc(findings, func(f fleet.Finding) bool { return report.CitesManual(f.FullRemedy()) }) {
 		out.Printf("\n%s\n", report.ManualLocation)
 	}
 }
 
-func writeRemedy(out *cliutil.Text, remedy string) {
-	for _, p := range finding.Paragraphs(remedy) {
+func writeRemedy(out *cliutil.Text, f fleet.Finding) {
+	if f.Remedy == "" {
+		return
+	}
+	for _, p := range append(finding.Instructions{{Text: f.Remedy}}, f.Instructions...) {
 		if !p.IsCode {
 			out.Printf(remedyIndent)
 			out.Wrapped(remedyIndent, p.Text)
 			continue
 		}
 		for line := range strings.SplitSeq(p.Text, "\n") {
-			out.Printf("%s%s%s\n", remedyIndent, finding.CodeIndent, line)
+			out.Printf("%s    %s\n", remedyIndent, line)
 		}
 	}
 }
