@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"github.com/hashicorp/hcl/v2/hclwrite"
+	"github.com/zclconf/go-cty/cty"
 
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
@@ -27,10 +28,11 @@ var settingPath = lazyregexp.New(`^(?:limits\.|config\.)?\w+$`)
 // the variant of the policy for that target. The text includes all settings of an existing block,
 // and so replaces it. It is an error if the configuration would be invalid with that block.
 func (c *Configuration) TargetBlock(p Policy, target string, changes []Change) (string, error) {
-	text, err := draftTargetBlock(p, target, changes)
+	draft, err := draftTargetBlock(p, target, changes)
 	if err != nil {
 		return "", err
 	}
+	text := formatBlock(draft)
 	r, b, err := c.parseBlock(p.At.File, text)
 	if err != nil {
 		return "", err
@@ -50,19 +52,20 @@ func (c *Configuration) ExtendingPolicy(bundled Policy, targets []string, change
 	for n := 2; slices.Contains(Names(c.Policies), name); n++ {
 		name = fmt.Sprint("custom-", n)
 	}
-	text = fmt.Sprintf("policy %q {\nextends = %q\n", name, bundled.Name)
+	policy := hclwrite.NewBlock("policy", []string{name})
+	policy.Body().SetAttributeValue("extends", cty.StringVal(bundled.Name))
 	// Without a policy of the site, the bundled ones make dry runs on all targets. This one takes their place.
 	if slices.ContainsFunc(c.Policies, func(p Policy) bool { return !p.Bundled }) {
-		text += "targets = " + quoteAll(targets) + "\n"
+		policy.Body().SetAttributeValue("targets", cty.ListVal(mapSlice(targets, cty.StringVal)))
 	}
 	for _, target := range targets {
 		block, err := draftTargetBlock(bundled, target, changes)
 		if err != nil {
 			return "", "", err
 		}
-		text += block + "\n"
+		policy.Body().AppendBlock(block)
 	}
-	text = string(hclwrite.Format([]byte(text + "}")))
+	text = formatBlock(policy)
 	r, b, err := c.parseBlock(name+".hcl", text)
 	if err != nil {
 		return "", "", err
@@ -99,82 +102,74 @@ func firstProblem(diags Diagnostics) error {
 	return errors.New(d.Summary + unless(d.Detail == "", ": %s", d.Detail))
 }
 
-func draftTargetBlock(p Policy, target string, changes []Change) (string, error) {
-	root := &draft{header: headerOf("target", target)}
+func draftTargetBlock(p Policy, target string, changes []Change) (*hclwrite.Block, error) {
+	root := hclwrite.NewBlock("target", []string{target})
 	if p.targetBlock != nil {
 		root = draftOf(p.targetBlock)
 	}
 	for _, change := range changes {
 		// An edit may come from a plugin. On one line, a value cannot add further arguments or blocks.
 		if !settingPath.MatchString(change.Setting) || strings.ContainsAny(change.Value, "\r\n") {
-			return "", fmt.Errorf("%q = %q is not a setting", change.Setting, change.Value)
+			return nil, fmt.Errorf("%q = %q is not a setting", change.Setting, change.Value)
 		}
-		d := root
+		body := root.Body()
 		if t, ok := p.task(change.Task); ok {
-			d = d.nested(headerOf("task", t.Plugin, t.Name))
+			body = nestedBody(body, "task", t.Plugin, t.Name)
 		}
 		name := change.Setting
 		if kind, argument, isNested := strings.Cut(name, "."); isNested {
-			d = d.nested(kind)
+			body = nestedBody(body, kind)
 			name = argument
 		}
-		d.set(name, change.Value)
+		setArgument(body, name, change.Value)
 	}
-	return string(hclwrite.Format([]byte(root.String()))), nil
+	return root, nil
 }
 
-// draft is a block that is being written.
-type draft struct {
-	header    string
-	arguments []draftArgument
-	blocks    []*draft
+// draftOf returns a block as its author has written it, but without comments. It does not use
+// [hclwrite.ParseConfig], because a further argument would make a block of one line invalid.
+func draftOf(b *block) *hclwrite.Block {
+	draft := hclwrite.NewBlock(b.Name, b.labels)
+	inFileOrder := func(x, y setting) int { return cmp.Compare(x.namePos.from, y.namePos.from) }
+	for _, argument := range slices.SortedFunc(maps.Values(b.args), inFileOrder) {
+		setArgument(draft.Body(), argument.name, argument.value.at.text())
+	}
+	for _, inner := range b.blocks {
+		draft.Body().AppendBlock(draftOf(inner))
+	}
+	return draft
 }
 
-type draftArgument struct{ name, value string }
+// setArgument gives an argument a value in the syntax of a policy file. Nested blocks stay at the end.
+func setArgument(body *hclwrite.Body, name, value string) {
+	body.SetAttributeRaw(name, hclwrite.TokensForIdentifier(value)) // formatBlock divides it into tokens
+	for _, inner := range body.Blocks() {
+		body.RemoveBlock(inner)
+		body.AppendBlock(inner)
+	}
+}
+
+// nestedBody returns the body of a nested block, and adds that block if it is missing.
+func nestedBody(body *hclwrite.Body, kind string, labels ...string) *hclwrite.Body {
+	inner := body.FirstMatchingBlock(kind, labels)
+	if inner == nil {
+		inner = body.AppendNewBlock(kind, labels)
+	}
+	return inner.Body()
+}
+
+// formatBlock returns the text of a block, without a final line break.
+func formatBlock(b *hclwrite.Block) string {
+	file := hclwrite.NewEmptyFile()
+	file.Body().AppendBlock(b)
+	return strings.TrimSpace(string(hclwrite.Format(file.Bytes())))
+}
 
 func headerOf(kind string, labels ...string) string {
 	for _, label := range labels {
 		kind += fmt.Sprintf(" %q", label)
 	}
 	return kind
-}
-
-// draftOf returns a block as its author has written it, but without comments.
-func draftOf(b *block) *draft {
-	d := &draft{header: headerOf(b.Name, b.labels...)}
-	inFileOrder := func(x, y setting) int { return cmp.Compare(x.namePos.from, y.namePos.from) }
-	for _, argument := range slices.SortedFunc(maps.Values(b.args), inFileOrder) {
-		d.set(argument.name, argument.value.at.text())
-	}
-	d.blocks = mapSlice(b.blocks, draftOf)
-	return d
-}
-
-func (d *draft) set(name, value string) {
-	if i := slices.IndexFunc(d.arguments, func(a draftArgument) bool { return a.name == name }); i >= 0 {
-		d.arguments[i].value = value
-		return
-	}
-	d.arguments = append(d.arguments, draftArgument{name, value})
-}
-
-// nested returns the nested block with a header, and adds it if it is missing.
-func (d *draft) nested(header string) *draft {
-	inner, found := findFirst(d.blocks, func(inner *draft) bool { return inner.header == header })
-	if !found {
-		inner = &draft{header: header}
-		d.blocks = append(d.blocks, inner)
-	}
-	return inner
-}
-
-func (d *draft) String() string {
-	lines := []string{d.header + " {"}
-	for _, a := range d.arguments {
-		lines = append(lines, a.name+" = "+a.value)
-	}
-	lines = append(lines, mapSlice(d.blocks, (*draft).String)...)
-	return strings.Join(append(lines, "}"), "\n")
 }
 
 // BlockSets reports whether the target block of p has a task block with an argument.
