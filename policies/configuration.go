@@ -6,6 +6,9 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"time"
+
+	"github.com/mqhk/mqhk/core/mq"
 )
 
 // Configuration holds the contents of a set of files plus the bundled policies. It is not
@@ -83,6 +86,22 @@ func findFirst[T any](all []T, match func(T) bool) (T, bool) {
 	}
 	var zero T
 	return zero, false
+}
+
+// RecoveryWindowOf returns the longest recovery window that the site's policies give a target, in
+// either mode. isStated is false if none of them has a recovery_window for it, not even "0s".
+func (c *Configuration) RecoveryWindowOf(target mq.Target) (longest time.Duration, isStated bool) {
+	for _, p := range c.Policies {
+		for _, t := range p.Tasks {
+			// A configuration without targets has only the names in its target blocks.
+			isOnTarget := t.Selects(target) || target.Platform == "" && p.Target == target.Name && !t.IsZOSOnly()
+			if t.HasWindow && isOnTarget {
+				longest = max(longest, t.RecoveryWindow)
+				isStated = true
+			}
+		}
+	}
+	return longest, isStated
 }
 
 // TargetsOf returns the targets that match the task's patterns.

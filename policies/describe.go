@@ -57,7 +57,7 @@ func describeVariant(p Policy, targets []mq.Target) (text string, omitted int) {
 			omitted++
 			continue
 		}
-		if t.Plugin == "archive" && t.isZOSOnly() { // the plugin has one list for all platforms
+		if t.Plugin == "archive" && t.IsZOSOnly() { // the plugin has one list for all platforms
 			t.Allow = slices.DeleteFunc(slices.Clone(t.Allow), func(c Capability) bool { return c.Verb == "RCDMQIMG" || c.Kind == AllowMarkArchived })
 		}
 		if i < len(p.Tasks) {
@@ -133,7 +133,7 @@ func (t Task) describe() (sentences []string) {
 		if kind == AllowDeleteArchiveLogs && t.RetentionRule().DeletesUnlisted {
 			say("That includes those that are too old to be in the BSDS.")
 		}
-	} else if t.Plugin == "archive" && t.isZOSOnly() {
+	} else if t.Plugin == "archive" && t.IsZOSOnly() {
 		say("It lists the archive logs that no recovery needs. A run does NOT %s them unless the task has %s.", verb, Actions(kind))
 	}
 	switch {
@@ -143,7 +143,7 @@ func (t Task) describe() (sentences []string) {
 		say("%s", filePlugins[t.Plugin])
 	case t.IsForFiles():
 		say("Its plugin works on files in MQ's errors and trace directories and in those that the task lists.")
-	case t.isZOSOnly():
+	case t.IsZOSOnly():
 	case !t.Allow.Has(Capability{Kind: AllowDelete}):
 		say("It deletes nothing: its plugin is not allowed to plan deletions.")
 	default:
@@ -160,7 +160,7 @@ func (t Task) describe() (sentences []string) {
 	case !t.UsesStrategy():
 	case t.RecoveryWindow > 0:
 		say("It keeps the log of any backup that was started in the last %s.", humanize.Duration(t.RecoveryWindow))
-	case t.isZOSOnly() || !t.Allow.Has(Capability{Kind: AllowDelete}):
+	case t.IsZOSOnly() || !t.Allow.Has(Capability{Kind: AllowDelete}):
 	case t.HasWindow:
 		say("It keeps the log of a backup only if the backup has a note.")
 	default:

@@ -53,7 +53,7 @@ func (p Policy) properties(t Task) properties {
 // because those in ledgers and saved plans were made without it.
 func (p Policy) shownProperties(t Task) properties {
 	all := p.properties(t)
-	if t.HasWindow && t.RecoveryWindow == 0 && !t.isZOSOnly() {
+	if t.HasWindow && t.RecoveryWindow == 0 && !t.IsZOSOnly() {
 		all["recovery_window"] = `"0s"`
 	}
 	return all
@@ -166,7 +166,7 @@ func (p Policy) withGuarantees() map[string]properties {
 	tasks := p.byTask()
 	for _, t := range p.Tasks {
 		tasks[t.Name] = p.shownProperties(t)
-		if t.Strategy != recovery.NoStrategy && !t.isZOSOnly() { // on z/OS, every strategy keeps what a recovery needs
+		if t.Strategy != recovery.NoStrategy && !t.IsZOSOnly() { // on z/OS, every strategy keeps what a recovery needs
 			guarantee := t.Strategy.Guarantee()
 			tasks[t.Name]["recovery guarantee for a restart"] = guarantee.Restart.Readiness.String()
 			tasks[t.Name]["recovery guarantee for media recovery"] = guarantee.Media.Readiness.String()

@@ -37,7 +37,7 @@ func (c *Configuration) TargetBlock(p Policy, target string, changes []Change) (
 	if err != nil {
 		return "", err
 	}
-	general := *cmp.Or(p.general, &p)
+	general := p.General()
 	if r.checkTargetBlock(b, general) {
 		*r.diags = append(*r.diags, c.checkStoreReferences(r.readVariant(general, b))...)
 	}
@@ -76,6 +76,50 @@ func (c *Configuration) ExtendingPolicy(bundled Policy, targets []string, change
 		*r.diags = append(*r.diags, c.checkStoreReferences(p)...)
 	}
 	return name, text, firstProblem(*r.diags)
+}
+
+// General returns the policy without its target blocks.
+func (p Policy) General() Policy { return *cmp.Or(p.general, &p) }
+
+// TaskText returns the text that makes changes to a task on all targets of p. If p only inherits the
+// task, that is a new block. Otherwise it is the arguments for the existing block.
+func (p Policy) TaskText(t Task, changes []Change) (text string, isBlock bool) {
+	file := hclwrite.NewEmptyFile()
+	body := file.Body()
+	general, _ := p.General().task(t.Name)
+	isBlock = general.inheritedFrom != ""
+	if isBlock {
+		body = nestedBody(body, "task", t.Plugin, t.Name)
+	}
+	for _, change := range changes {
+		setArgument(body, change.Setting, change.Value)
+	}
+	return strings.TrimSpace(string(file.Bytes())), isBlock
+}
+
+// HasPruneBlock reports whether p has a block store_task "prune", enabled or not.
+func (p Policy) HasPruneBlock() bool { return p.written.find("store_task", string(PruneStore)) != nil }
+
+// PruneBlock returns the text of the block with which p would prune a store. If p has that block,
+// but disables it, the text is empty.
+func (p Policy) PruneBlock(store string) (text string, isDisabled bool) {
+	p = p.General()
+	prune := hclwrite.NewBlock("store_task", []string{string(PruneStore)})
+	for _, b := range p.written.all("store_task") {
+		if StoreOperation(b.labels[0]) != PruneStore {
+			continue
+		}
+		if !b.isEnabled() && slices.Contains([]string{"", store}, b.text("store")) {
+			return "", true
+		}
+		prune.Body().SetAttributeValue("store", cty.StringVal(store)) // that block is for another store
+	}
+	if p.Schedule == nil {
+		schedule := nestedBody(prune.Body(), "schedule")
+		schedule.SetAttributeValue("cron", cty.StringVal("0 4 * * *"))
+		schedule.SetAttributeValue("timezone", cty.StringVal("UTC"))
+	}
+	return strings.Replace(formatBlock(prune), "{\n}", "{}", 1), false
 }
 
 // parseBlock reads a text with one block as if it stood in the named file.
@@ -163,13 +207,6 @@ func formatBlock(b *hclwrite.Block) string {
 	file := hclwrite.NewEmptyFile()
 	file.Body().AppendBlock(b)
 	return strings.TrimSpace(string(hclwrite.Format(file.Bytes())))
-}
-
-func headerOf(kind string, labels ...string) string {
-	for _, label := range labels {
-		kind += fmt.Sprintf(" %q", label)
-	}
-	return kind
 }
 
 // BlockSets reports whether the target block of p has a task block with an argument.

@@ -254,7 +254,7 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 		case c.checks.skipStores, slices.Contains(names, t.Store):
 		case t.Plugin == "" && slices.Contains(p.usedStores(), t.Store): // reported for the task that uses it
 		case len(names) == 0 || t.Store == "":
-			if p.ModeOf(t) == Apply && t.needsStore() && c.mayUseStore(t) {
+			if p.ModeOf(t) == Apply && t.NeedsStore() && c.mayUseStore(t) {
 				diags.add(t.At, "missing store", `policy %q must archive segments before it deletes them; define a store block and name it with store = "NAME", or use conservative`, p.Name)
 			}
 		case t.args["store"].inherited:

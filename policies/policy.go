@@ -146,6 +146,9 @@ func (p Policy) ScheduleOf(t Task) *Schedule {
 	return p.Schedule
 }
 
+// IsInModePlan reports whether the tasks of p are in mode plan unless they set another.
+func (p Policy) IsInModePlan() bool { return p.mode == Plan }
+
 // ModeOf returns the mode of a task or store task of p, whether or not it has a schedule.
 func (p Policy) ModeOf(t Task) Mode {
 	if s := p.ScheduleOf(t); s != nil {
@@ -231,7 +234,7 @@ var defaultTrigger = Trigger{UsedPercent: 80, CheckEvery: DefaultWatchInterval, 
 func (p Policy) TriggerOf(t Task) *Trigger {
 	s := p.ScheduleOf(t)
 	switch {
-	case s == nil || t.isZOSOnly() || t.IsForFiles() && t.Schedule == nil && slices.ContainsFunc(p.Tasks, Task.UsesStrategy):
+	case s == nil || t.IsZOSOnly() || t.IsForFiles() && t.Schedule == nil && slices.ContainsFunc(p.Tasks, Task.UsesStrategy):
 		return nil
 	case s.Trigger == nil && t.UsesStrategy():
 		return new(defaultTrigger)
@@ -274,7 +277,7 @@ func (p Policy) AsTask(s StoreTask) Task {
 	task := Task{Name: s.Name(), Store: s.Store, Schedule: &s.Schedule, At: s.At, scope: p.scope}
 	for _, t := range p.Tasks {
 		isPaused := p.mode == Apply && p.ModeOf(t) == Plan
-		if !t.isZOSOnly() && (!isPaused && !t.IsForFiles() || s.Operation != PruneStore) {
+		if !t.IsZOSOnly() && (!isPaused && !t.IsForFiles() || s.Operation != PruneStore) {
 			task.Targets = append(task.Targets, narrowTargets([]string{"ibmi/*", "multiplatforms/*"}, t.Targets)...)
 			task.sources = append(task.sources, t)
 		}
@@ -318,7 +321,7 @@ func (p Policy) Objection(applied Task, prune *StoreTask, target mq.Target, now 
 
 // Prunes reports whether p schedules a prune of a target's copies in a store, in mode apply.
 func (p Policy) Prunes(target mq.Target, store string) bool {
-	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(store) && p.AsTask(s).Matches(target) })
+	return slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.Prunes(store) && p.AsTask(s).Matches(target) })
 }
 
 // LooksAfter reports whether p names a store for a target only in a store task, as it would a
@@ -333,7 +336,8 @@ func (p Policy) LooksAfter(target mq.Target, store string) bool {
 	})
 }
 
-func (t StoreTask) prunes(store string) bool {
+// Prunes reports whether t deletes copies from the named store.
+func (t StoreTask) Prunes(store string) bool {
 	return t.Operation == PruneStore && t.Schedule.Mode == Apply && (t.Store == "" || t.Store == store)
 }
 
@@ -353,7 +357,7 @@ func FindKeeper(list []Policy, store string, targets ...mq.Target) (Keeper, bool
 	for _, target := range targets {
 		for _, p := range list {
 			for _, used := range p.archivesTo(target) {
-				isPruned := slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.prunes(used) })
+				isPruned := slices.ContainsFunc(p.StoreTasks, func(s StoreTask) bool { return s.Prunes(used) })
 				if !isPruned && (store == "" || store == used || isFilled) {
 					return Keeper{Policy: p.Name, Target: target.Name}, true
 				}
@@ -366,7 +370,7 @@ func FindKeeper(list []Policy, store string, targets ...mq.Target) (Keeper, bool
 // archivesTo returns the stores to which p archives a target's segments in mode apply.
 func (p Policy) archivesTo(target mq.Target) (stores []string) {
 	for _, t := range p.Tasks {
-		if p.ModeOf(t) == Apply && t.needsStore() && t.Matches(target) {
+		if p.ModeOf(t) == Apply && t.NeedsStore() && t.Matches(target) {
 			stores = append(stores, t.Store)
 		}
 	}
@@ -386,9 +390,9 @@ func (p Policy) usedStores() []string {
 	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
 }
 
-// needsStore reports whether the task deletes segments only after it has archived them.
-func (t Task) needsStore() bool {
-	return t.UsesStrategy() && !t.isZOSOnly() && (t.Unsaved == recovery.SaveUnsaved || t.Strategy > recovery.Conservative)
+// NeedsStore reports whether the task deletes segments only after it has archived them.
+func (t Task) NeedsStore() bool {
+	return t.UsesStrategy() && !t.IsZOSOnly() && (t.Unsaved == recovery.SaveUnsaved || t.Strategy > recovery.Conservative)
 }
 
 // UsesStrategy reports whether the task decides which segments to keep. A task that withholds
@@ -413,7 +417,7 @@ func (t Task) MayDelete() bool {
 // BacksUp reports whether the task has a plugin that takes backups, or on
 // z/OS checks the noted backups of page sets.
 func (t Task) BacksUp() bool {
-	return t.traits.BacksUp || t.UsesStrategy() && t.isZOSOnly()
+	return t.traits.BacksUp || t.UsesStrategy() && t.IsZOSOnly()
 }
 
 // ReportsRecovery reports whether the task's plugin declares that it says if its objects can be recovered.
@@ -495,8 +499,11 @@ func (p Policy) WithTargets(patterns ...string) Policy {
 	return p
 }
 
-// isZOSOnly reports whether the task can run only on z/OS.
-func (t Task) isZOSOnly() bool { return t.traits.OnlyZOS || selectOnlyZOS(t.Targets) }
+// IsIBMiOnly reports whether the task manages journal receivers.
+func (t Task) IsIBMiOnly() bool { return t.Plugin == "journal" }
+
+// IsZOSOnly reports whether the task can run only on z/OS.
+func (t Task) IsZOSOnly() bool { return t.traits.OnlyZOS || selectOnlyZOS(t.Targets) }
 
 func selectOnlyZOS(patterns []string) bool {
 	return len(patterns) > 0 && !slices.ContainsFunc(patterns, func(pattern string) bool { return !strings.HasPrefix(pattern, "zos/") })

@@ -165,7 +165,7 @@ func (r *reader) readStoreTask(b *block, p *Policy) {
 	}
 	own := b.single("schedule")
 	hasTargets := slices.ContainsFunc(p.Tasks, func(other Task) bool {
-		return !other.isZOSOnly() && (!b.inherited || !other.IsForFiles())
+		return !other.IsZOSOnly() && (!b.inherited || !other.IsForFiles())
 	})
 	switch {
 	case !b.isEnabled(), b.inherited && !hasTargets:

@@ -203,7 +203,7 @@ func (r *reader) describeEffect(t oldTask) string {
 
 // describeMove says that the log of min_age will leave the system, or returns "" if it stays.
 func (r *reader) describeMove(t oldTask) string {
-	if durationOf(t.minAge) == 0 || !t.UsesStrategy() || t.isZOSOnly() {
+	if durationOf(t.minAge) == 0 || !t.UsesStrategy() || t.IsZOSOnly() {
 		return ""
 	}
 	const move = "the log that min_age kept on the system will move to store"
@@ -219,7 +219,7 @@ func (r *reader) describeMove(t oldTask) string {
 			isShared := func(target Target) bool {
 				return target.Platform != mq.ZOS && t.Selects(target.Target) && other.Selects(target.Target)
 			}
-			if other.At != t.At && other.needsStore() && other.Store != "" && slices.ContainsFunc(r.config.Targets, isShared) {
+			if other.At != t.At && other.NeedsStore() && other.Store != "" && slices.ContainsFunc(r.config.Targets, isShared) {
 				return fmt.Sprintf("task %s/%s archives the same log, so in mode apply, %s %q", p.Name, other.Name, move, other.Store)
 			}
 		}
@@ -242,4 +242,11 @@ func (r *reader) rewordMinAge(minAge setting, advice string, remarks ...string) 
 		advice += ". Note: " + strings.Join(remarks, "; ")
 	}
 	r.diags.reword(minAge.namePos, summary, advice)
+}
+
+func headerOf(kind string, labels ...string) string {
+	for _, label := range labels {
+		kind += fmt.Sprintf(" %q", label)
+	}
+	return kind
 }

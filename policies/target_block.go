@@ -160,7 +160,7 @@ func (p Policy) task(name string) (Task, bool) {
 
 // canUseStore reports whether a store has any effect on the task.
 func (t Task) canUseStore() bool {
-	return !t.isZOSOnly() && (t.Store != "" || slices.ContainsFunc(Actions(AllowArchive, AllowSaveDocument), t.hasOrWithholds))
+	return !t.IsZOSOnly() && (t.Store != "" || slices.ContainsFunc(Actions(AllowArchive, AllowSaveDocument), t.hasOrWithholds))
 }
 
 // clone returns a deep copy of b, without its target blocks.

@@ -6,9 +6,11 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"sync"
 	"time"
 
 	"github.com/mqhk/mqhk/agent/internal/editor"
+	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/agent/pluginhost/registry"
 	"github.com/mqhk/mqhk/agent/run"
 	"github.com/mqhk/mqhk/agent/schedule"
@@ -319,6 +321,33 @@ func (s *Session) Objection(ctx context.Context, policy string, task policies.Ta
 		}
 	}
 	return "", nil
+}
+
+// DescribeSite returns the lines of [editor.Editor.DescribeSite]. It opens the ledger only for a target block.
+func (s *Service) DescribeSite(ctx context.Context, config *policies.Configuration, only *mq.Target) string {
+	var l *ledger.Ledger
+	open := sync.OnceFunc(func() { l = s.openOptionalLedger(ctx) })
+	sameLog := func(target string) []string {
+		open()
+		if l == nil {
+			return nil
+		}
+		names, err := l.SameLog(ctx, target)
+		if err != nil {
+			s.Log.Warn("cannot look for other instances", "target", target, "err", err)
+		}
+		return slices.DeleteFunc(names, func(name string) bool {
+			watch, _ := l.Watch(ctx, name) // SameLog has just read it
+			return watch.Retired != nil
+		})
+	}
+	e := editor.Editor{Config: config, HasOtherHosts: config.Ledger.IsShared()}
+	instructions := e.DescribeSite(only, sameLog)
+	s.CloseLedger(l)
+	if len(instructions) == 0 {
+		return ""
+	}
+	return instructions.String() + "\n"
 }
 
 func (s *Session) editor() editor.Editor {

@@ -1,6 +1,7 @@
 // Package editor turns the edits that mqhk advises into instructions for an operator: the target
 // blocks to add or replace, with their policies and files. All advice to change a task's setting
-// goes through [Editor.Plan], so that it changes the settings of no other target, and leaves the configuration valid.
+// goes through the [Editor], so that it covers each instance of a queue manager, changes the settings of no
+// other target, and leaves the configuration valid.
 // The package changes no file.
 package editor
 

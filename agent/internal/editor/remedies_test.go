@@ -378,6 +378,9 @@ func TestEveryAdvisedEditIsValidAndLocal(t *testing.T) {
 	testrun.Integration(t)
 	edits := map[finding.Edit]bool{}
 	for _, file := range parseProduct(t) {
+		if file.path == "agent/internal/editor/stores.go" { // its edits are valid only together; policy_stores.txtar follows them
+			continue
+		}
 		for _, edit := range file.edits(t) {
 			edits[edit] = true
 		}

@@ -83,7 +83,7 @@ func (a *app) policyShow(ctx context.Context, names []string, all bool) error {
 	}
 	text := strings.Join(texts, "\n")
 	if showsSite(names, selected) {
-		text += configuration.DescribeStores() + configuration.DescribeMissingWindows()
+		text += a.Service().DescribeSite(ctx, configuration, nil)
 	}
 	return a.Print(text)
 }
@@ -108,7 +108,7 @@ func (a *app) policyShowFor(ctx context.Context, names []string, targetName stri
 	}
 	text := strings.Join(texts, "\n")
 	if showsSite(names, selected) {
-		text += configuration.DescribeStoresFor(target) + configuration.DescribeMissingWindowsFor(target)
+		text += a.Service().DescribeSite(ctx, configuration, &target)
 	}
 	return a.Print(text)
 }
@@ -159,7 +159,7 @@ func (a *app) policyValidate(ctx context.Context, paths []string) error {
 	dir, _ := a.Service().FindConfig()
 	location := cmp.Or(strings.Join(paths, ", "), dir, "the bundled policies (no configuration directory found)")
 	return a.Print(fmt.Sprintf("valid: %s, %s, %s in %s\n", humanize.Count(len(policies.Names(service.SitePolicies(config))), "policy"),
-		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location) + config.DescribeStores() + config.DescribeMissingWindows())
+		humanize.Count(len(config.Targets), "target"), humanize.Count(len(config.Stores), "store"), location) + a.Service().DescribeSite(ctx, config, nil))
 }
 
 func (a *app) policyDiff(oldName, newName string) error {
