@@ -2,7 +2,8 @@ package errlog
 
 import (
 	"bytes"
-	"encoding/json"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"strings"
 )
 
@@ -44,11 +45,10 @@ func hasObject(text []byte) bool { return nextObject(text, 0) >= 0 }
 // same line. Inserts are the values that MQ substituted into the message text: numbers in
 // ibm_arithInsertN and strings in ibm_commentInsertN.
 func (s *scanner) scanObjects(l line, at int) {
-	text := string(l.text)
 	s.damageReported = false
 	for extraObjects := 0; !s.done; extraObjects++ {
 		r := Record{Layout: JSON, Line: l.number, Offset: l.offset + int64(at)}
-		end, state := r.parseObject(text[at:])
+		end, state := s.objects.parse(&r, l.text[at:])
 		rest := at + max(end, 1) // end is 0 for a torn object; skip at least its first byte
 		atEndOfLog := !l.hasLineEnding && s.start == s.end
 		switch {
@@ -86,29 +86,60 @@ const (
 	objectTorn                            // incomplete or malformed
 )
 
-// parseObject parses the object at the start of text into r and returns the offset of its
+// objectParser parses objects. It is reused, because a log has millions of them.
+type objectParser struct {
+	input   bytes.Buffer
+	decoder jsontext.Decoder
+}
+
+// A message may be in the code page of its host. A repeated key is judged by [objectFields.set].
+var lenientJSON = json.JoinOptions(jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
+
+// parse parses the object at the start of line into r and returns the offset of its
 // end, or 0 if it is torn. The object is inconsistent if it has two values for one key,
 // or if its message text starts with another message ID than its ID field holds.
-func (r *Record) parseObject(text string) (end int, state objectState) {
-	o := objectReader{text: text}
-	if !o.accept('{') {
+func (p *objectParser) parse(r *Record, line []byte) (end int, state objectState) {
+	p.input = *bytes.NewBuffer(line)
+	p.decoder.Reset(&p.input, lenientJSON)
+	if token, err := p.decoder.ReadToken(); err != nil || token.Kind() != '{' {
 		return 0, objectTorn
 	}
+	text := string(line) // the fields of r are parts of this one copy
 	var fields objectFields
-	for first := true; !o.accept('}'); first = false {
-		if !first && !o.accept(',') {
+	for p.decoder.PeekKind() != '}' {
+		key, err := p.readText(text)
+		if err != nil {
 			return 0, r.markTorn(&fields)
 		}
-		key, ok := o.readQuoted()
-		if !ok || !o.accept(':') {
+		value, err := p.readText(text)
+		if err != nil {
 			return 0, r.markTorn(&fields)
 		}
-		value, ok := o.readValue()
-		if !ok || !fields.set(key, value) {
-			return 0, r.markTorn(&fields)
-		}
+		fields.set(key, value)
 	}
-	return o.pos, r.setFields(&fields)
+	if _, err := p.decoder.ReadToken(); err != nil {
+		return 0, r.markTorn(&fields)
+	}
+	return int(p.decoder.InputOffset()), r.setFields(&fields)
+}
+
+// readText returns the contents of the next string, or the raw text of any other value. A string
+// without escapes is returned unchanged, even if it is invalid UTF-8. input is the decoder's.
+func (p *objectParser) readText(input string) (string, error) {
+	raw, err := p.decoder.ReadValue()
+	if err != nil {
+		return "", err
+	}
+	end := int(p.decoder.InputOffset())
+	text := input[end-len(raw) : end]
+	switch {
+	case raw.Kind() != '"':
+		return text, nil
+	case !strings.Contains(text, `\`):
+		return text[1 : len(text)-1], nil
+	}
+	unquoted, _ := jsontext.AppendUnquote(nil, raw) // it replaces invalid UTF-8, the only error that is left
+	return string(unquoted), nil
 }
 
 // objectFields holds the relevant values of an object.
@@ -159,17 +190,9 @@ func fieldIndex(key string) int {
 	return -1
 }
 
-// set stores the value of a key, and ignores irrelevant keys. It returns false if the
-// value has an invalid escape.
-func (f *objectFields) set(key, value string) bool {
+// set stores the value of a key, and ignores irrelevant keys.
+func (f *objectFields) set(key, value string) {
 	field := fieldIndex(key)
-	if field >= 0 || strings.HasPrefix(key, "ibm_commentInsert") {
-		unescaped, ok := unescape(value)
-		if !ok {
-			return false
-		}
-		value = unescaped
-	}
 	if field < 0 {
 		// JSON logs show an unused numeric insert as 0, whereas text logs omit it. Skip it,
 		// so that both give the same record.
@@ -178,22 +201,10 @@ func (f *objectFields) set(key, value string) bool {
 		if found && !isUnused {
 			f.inserts.setInsert(insert, value)
 		}
-		return true
+		return
 	}
 	f.conflict = f.conflict || f.values[field] != "" && f.values[field] != value
 	f.values[field] = value
-	return true
-}
-
-// unescape decodes the escapes in a JSON string. A string without escapes is returned
-// unchanged, even if it is invalid UTF-8.
-func unescape(text string) (string, bool) {
-	if strings.IndexByte(text, '\\') < 0 {
-		return text, true
-	}
-	var decoded string
-	err := json.Unmarshal([]byte(`"`+text+`"`), &decoded)
-	return decoded, err == nil
 }
 
 // markTorn copies the message ID of an incomplete object to r and returns objectTorn.
@@ -225,84 +236,4 @@ func (r *Record) setFields(f *objectFields) objectState {
 		return objectInconsistent
 	}
 	return objectRecord
-}
-
-// objectReader tokenizes one JSON object.
-type objectReader struct {
-	text string
-	pos  int
-}
-
-// accept skips blanks, then consumes c if it is next.
-func (o *objectReader) accept(c byte) bool {
-	for o.pos < len(o.text) && (o.text[o.pos] == ' ' || o.text[o.pos] == '\t' || o.text[o.pos] == '\r') {
-		o.pos++
-	}
-	if o.pos < len(o.text) && o.text[o.pos] == c {
-		o.pos++
-		return true
-	}
-	return false
-}
-
-// readQuoted consumes a string and returns its contents without unescaping them.
-func (o *objectReader) readQuoted() (string, bool) {
-	if !o.accept('"') {
-		return "", false
-	}
-	start := o.pos
-	for {
-		n := strings.IndexByte(o.text[o.pos:], '"')
-		if n < 0 {
-			return "", false
-		}
-		// A backslash escapes the next character, which may be this quote.
-		slash := strings.IndexByte(o.text[o.pos:o.pos+n], '\\')
-		if slash < 0 {
-			o.pos += n + 1
-			return o.text[start : o.pos-1], true
-		}
-		o.pos += slash + 2
-	}
-}
-
-// readValue consumes a value. It returns the contents of a string, or the raw text of any
-// other value.
-func (o *objectReader) readValue() (string, bool) {
-	if o.accept('"') {
-		o.pos--
-		return o.readQuoted()
-	}
-	start := o.pos
-	if o.pos < len(o.text) && (o.text[o.pos] == '{' || o.text[o.pos] == '[') {
-		ok := o.skipNested()
-		return o.text[start:o.pos], ok
-	}
-	for o.pos < len(o.text) && (isLetter(o.text[o.pos]) || isDigit(o.text[o.pos]) || strings.IndexByte("+-.", o.text[o.pos]) >= 0) {
-		o.pos++
-	}
-	return o.text[start:o.pos], o.pos > start
-}
-
-// skipNested skips an object or array, such as those that log collectors add.
-func (o *objectReader) skipNested() bool {
-	for depth := 0; o.pos < len(o.text); {
-		switch o.text[o.pos] {
-		case '"':
-			if _, ok := o.readQuoted(); !ok {
-				return false
-			}
-			continue
-		case '{', '[':
-			depth++
-		case '}', ']':
-			depth--
-			if depth == 0 {
-				o.pos++
-				return true
-			}
-		}
-		o.pos++
-	}
-	return false
 }

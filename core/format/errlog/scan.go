@@ -32,8 +32,9 @@ type scanner struct {
 	pendingBuf     pendingRecord  // reused storage for pending
 	damageReported bool           // the unreadable text that is being skipped has already been reported
 	layout         Layout         // layout of the previous record
-	// reused storage for scanConsole
+	// reused storage for scanConsole and scanObjects
 	messageStarts []messageStart
+	objects       objectParser
 }
 
 func (s *scanner) run() {
