@@ -1,5 +1,7 @@
 # golangci-lint v2, pinned in tools/lint. Run it with
 #   go tool -modfile=tools/lint/go.mod golangci-lint run
+# and, because the example plugin is a separate module,
+#   go -C examples/fdc tool -modfile=../../tools/lint/go.mod golangci-lint run
 version: "2"
 
 run:
@@ -111,6 +113,17 @@ linters:
           deny:
             - {pkg: github.com/mqhk/mqhk/agent, desc: plugins plan and only the agent acts}
             - {pkg: github.com/mqhk/mqhk/cmd/mqhk/internal/cli, desc: only cmd/mqhk imports the CLI}
+        example-plugins: # what CHANGELOG.md calls stable: the SDK, and the packages whose types it uses
+          files: ["${config-path}/examples/**", "!$test"]
+          list-mode: strict
+          allow:
+            - $gostd
+            - github.com/mqhk/mqhk/plugins/sdk
+            - github.com/mqhk/mqhk/core/disk$
+            - github.com/mqhk/mqhk/core/finding$
+            - github.com/mqhk/mqhk/core/mq$
+            - github.com/mqhk/mqhk/core/recovery$
+            - github.com/mqhk/mqhk/core/space$
         agent:
           files: ["${config-path}/agent/**"]
           deny:

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"github.com/mqhk/mqhk/core/mq"
-	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/plugins/sdk/serve"
@@ -34,16 +33,11 @@ func (plugin) Describe() sdk.Description {
 func (plugin) Plan(ctx context.Context, request sdk.Request, host sdk.Host) (plan sdk.Plan, _ error) {
 	keep := int(request.Config.Int("keep_newest"))
 	for _, dir := range request.Directories {
-		listed, _, err := observe.ReadListing(ctx, host, request.Target, dir.Path)
+		files, err := sdk.ListFiles(ctx, host, request.Target, dir.Path)
 		if err != nil {
 			return sdk.Plan{}, err
 		}
-		var files []sdk.File
-		for _, f := range listed {
-			if path.Ext(f.Name) == ".FDC" && f.Regular() && sdk.CheckFileName(f.Name) == nil {
-				files = append(files, sdk.File{Name: f.Name, Bytes: f.Bytes, Modified: f.Modified})
-			}
-		}
+		files = slices.DeleteFunc(files, func(f sdk.File) bool { return path.Ext(f.Name) != ".FDC" })
 		slices.SortStableFunc(files, func(a, b sdk.File) int { return a.Modified.Compare(b.Modified) })
 
 		// The host checks each file again, and does the work on the target.

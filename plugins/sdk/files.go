@@ -1,10 +1,12 @@
 package sdk
 
 import (
+	"context"
 	"fmt"
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
 )
 
@@ -34,6 +36,22 @@ type File struct {
 	Bytes    int64     `json:"bytes,omitzero"`
 	Modified time.Time `json:"modified,omitzero"`
 	Query    mq.Query  `json:"query,omitzero"`
+}
+
+// ListFiles returns the files in a directory of the target that an action may name: the regular
+// files whose names pass [CheckFileName]. The plugin must declare the language [mq.LogDir].
+func ListFiles(ctx context.Context, host Host, target mq.Target, dir string) ([]File, error) {
+	listed, _, err := observe.ReadListing(ctx, host, target, dir)
+	if err != nil {
+		return nil, err
+	}
+	var files []File
+	for _, f := range listed {
+		if f.Regular() && CheckFileName(f.Name) == nil {
+			files = append(files, File{Name: f.Name, Bytes: f.Bytes, Modified: f.Modified})
+		}
+	}
+	return files, nil
 }
 
 // MaxDocumentFiles is the largest number of files in one version of a document.
