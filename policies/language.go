@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -261,7 +262,7 @@ var language = []BlockType{{
 	Doc: "A store contains copies of segments. The copies contain message data, and are encrypted only if the store sets `encryption_identity`. " +
 		"A store of kind `s3` takes new copies only with that setting, or with `encryption = \"none\"`. Each kind has further arguments.",
 	Fields: []schema.Field{
-		{Name: "kind", Kind: schema.String, Required: true, OneOf: []string{"directory", "s3", "external", "command"}, Doc: "Kind of store."},
+		{Name: "kind", Kind: schema.String, Required: true, OneOf: storekind.Names(), Doc: "Kind of store."},
 		{Name: "path", Kind: schema.String,
 			Doc: "Directory of the copies; for kind `command`, of their manifests. Required, except for kinds `s3` and `external`. " +
 				"It is created with mode 0700; an existing directory must not be accessible to other users."},

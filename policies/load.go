@@ -13,6 +13,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/acl"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -269,7 +270,7 @@ func (c *Configuration) checkStoreReferences(p Policy) (diags Diagnostics) {
 func (c *Configuration) markExternalStores(tasks []Task) {
 	for i, t := range tasks {
 		store, _ := c.Store(t.Store)
-		tasks[i].hasExternalStore = store.Kind == "external"
+		tasks[i].hasExternalStore = storekind.Of(store.Kind).IsExternal
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -208,7 +209,7 @@ func (r *reader) describeMove(t oldTask) string {
 	}
 	const move = "the log that min_age kept on the system will move to store"
 	store, _ := r.config.Store(t.Store)
-	t.hasExternalStore = store.Kind == "external"
+	t.hasExternalStore = storekind.Of(store.Kind).IsExternal
 	t.RecoveryWindow = durationOf(t.longest())
 	if t.RetentionRule().ArchivesWindow() {
 		return fmt.Sprintf("the task archives, so %s %q", move, t.Store)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 )
 
@@ -223,7 +224,7 @@ func (r *reader) checkMembers() {
 // Store defines where segments are saved before they are deleted.
 type Store struct {
 	Name           string
-	Kind           string `hcl:"kind"` // directory, s3, external or command
+	Kind           string `hcl:"kind"` // see [storekind.Kind]
 	Path           string // directory of files or manifests, absolute or relative to the working directory; empty for s3 and external
 	SameFilesystem bool   `hcl:"same_filesystem"` // the store may share the log's file system
 	Settings       Settings
@@ -236,8 +237,9 @@ func (r *reader) readStore(b *block) {
 	s := Store{Path: b.path("path"), Settings: b.settings()}
 	s.Name, s.At = r.label(b, 0)
 	b.decode(&s)
-	hasNoPath := s.Kind == "s3" || s.Kind == "external"
-	if s.Kind != "" && !hasNoPath {
+	kind := storekind.Of(s.Kind)
+	hasNoPath := s.Kind != "" && !kind.HasPath
+	if kind.HasPath {
 		r.require(b, "path")
 	}
 	r.check(b, "path", "invalid path", func(path string) string {
@@ -250,7 +252,7 @@ func (r *reader) readStore(b *block) {
 		r.checkStorePath(b)
 	}
 	valid := s.Kind != "" && r.checkSettings(s.Settings, s.Kind, b.pos("kind"), r.checks.Stores)
-	if valid && (s.Path != "" || s.Kind == "s3") && r.checks.Store != nil { // checks that a schema cannot express
+	if valid && !kind.IsExternal && (s.Path != "" || hasNoPath) && r.checks.Store != nil { // checks that a schema cannot express
 		if err := r.checks.Store(s); err != nil {
 			// Joined errors are separated by newlines, which a diagnostic cannot show.
 			for problem := range strings.SplitSeq(err.Error(), "\n") {

@@ -14,12 +14,12 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/format/mqini"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -75,7 +75,7 @@ func (j job) namedStore() string {
 
 // documentStore returns the job's store, or "" if that cannot store documents.
 func (r *runner) documentStore(j job) string {
-	if settings, ok := r.Stores[j.namedStore()]; ok && settings.Kind != storecheck.ExternalKind {
+	if settings, ok := r.Stores[j.namedStore()]; ok && !storekind.Of(settings.Kind).IsExternal {
 		return j.namedStore()
 	}
 	return ""
@@ -195,7 +195,7 @@ func (r *runner) checkFileDeletes(ctx context.Context, j job, files fileScope, p
 			WithRemedy("Correct the clock before the next run, or add a hold. If it is right, the next run continues.")
 	case j.namedStore() != "" && !hasStore:
 		reason = finding.New(finding.StoreUnusable, "store %s is not configured", j.namedStore()).About(j.namedStore()).WithEdit(finding.AnyStore)
-	case store.Kind == storecheck.ExternalKind:
+	case storekind.Of(store.Kind).IsExternal:
 		plan.Findings = append(plan.Findings, finding.ForTarget(j.target.Name, finding.CheckSkipped,
 			"store %s is external, so files are deleted without a copy by mqhk", j.namedStore()).
 			WithRemedy("Include these directories in your backups, or give the task a store with the edit below.").WithEdit(finding.AnyStore))

@@ -20,7 +20,6 @@ import (
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/querycache"
 	"github.com/mqhk/mqhk/agent/run/internal/restoreroom"
-	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/agent/run/operation"
 	"github.com/mqhk/mqhk/agent/run/planfile"
 	"github.com/mqhk/mqhk/agent/run/prune"
@@ -251,7 +250,7 @@ func TestEachDependencyCounts(t *testing.T) {
 				Inventory: recovery.Inventory{Ordered: true, Segments: []recovery.Segment{{ID: recovery.SegmentID{Name: "older"}}, {ID: segment}}},
 				Verdicts:  []recovery.Verdict{{Kind: recovery.ArchiveDelete}, {Kind: recovery.Delete}},
 			}}
-			r := runner{Stores: map[string]connect.Store{"": {Kind: storecheck.ExternalKind}}}
+			r := runner{Stores: map[string]connect.Store{"": {Kind: "external"}}}
 			r.storeChecker(testJob()).RetainUncopied(p)
 		},
 	} {

@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -125,7 +126,7 @@ func (s *Session) requirements(target mq.Target) (needs platform.Needs, storeNam
 		if task.Allow.Has(policies.Actions(policies.AllowDeleteFile)[0]) {
 			needs.Uses = append(needs.Uses, platform.ForFiles)
 			needs.Directories = append(needs.Directories, task.Directories...)
-			needs.SavesFiles = needs.SavesFiles || task.Store != "" && s.storeInfos[task.Store].Kind != externalKind
+			needs.SavesFiles = needs.SavesFiles || task.Store != "" && !storekind.Of(s.storeInfos[task.Store].Kind).IsExternal
 		}
 		if task.Allow.Has(policies.Commands("BACKUP CFSTRUCT")[0]) {
 			needs.Uses = append(needs.Uses, platform.ForBackup)
@@ -133,7 +134,7 @@ func (s *Session) requirements(target mq.Target) (needs platform.Needs, storeNam
 		if recordsImages, _ := task.Config.Get(sdk.SettingRecordImages).(bool); recordsImages {
 			needs.Uses = append(needs.Uses, platform.ForImages)
 		}
-		if info, ok := s.storeInfos[task.Store]; ok && info.Kind != externalKind {
+		if info, ok := s.storeInfos[task.Store]; ok && !storekind.Of(info.Kind).IsExternal {
 			if !task.IsForFiles() {
 				needs.Uses = append(needs.Uses, platform.ForSave, platform.ForRestore)
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/humanize"
+	"github.com/mqhk/mqhk/internal/storekind"
 )
 
 // measureTimeout keeps a hung store from delaying the watch of a log.
@@ -36,14 +37,14 @@ func (s *Session) localDisks(ctx context.Context, target mq.Target) disk.List {
 		if !ok {
 			continue
 		}
-		switch s.storeInfos[name].Kind {
-		case directoryKind:
+		switch kind := storekind.Of(s.storeInfos[name].Kind); {
+		case kind.CopiesInPath:
 			d := measureStore(ctx, local).As(disk.Store(name))
 			if pruner, ok := s.state.Stores[name].Pruner(); ok {
 				d.GracePeriod = humanize.Duration(pruner.GracePeriod())
 			}
 			disks = append(disks, d)
-		case commandKind:
+		case kind.HasPath:
 			disks = append(disks, measureStore(ctx, local).As(disk.Manifests(name)))
 		}
 	}

@@ -21,6 +21,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk"
 	"github.com/mqhk/mqhk/policies"
 )
@@ -214,21 +215,20 @@ func storeAccess(blocks []policies.Store) ([]record.Store, error) {
 			return nil, err
 		}
 		access := record.Store{Name: block.Name, Keys: keys.PublicKeys()}
-		switch block.Kind {
-		case externalKind:
-			continue
-		case s3Kind:
-			access.Location = settings.String("endpoint") + "/" + settings.String("bucket") + "/" + settings.String("prefix")
-			access.Access = shortDigest(settings.String("access_key"), settings.String("secret_key"))
-		case commandKind:
-			access.Access = shortDigest(settings.Strings("restore")...)
-			fallthrough
-		default:
-			location, err := filepath.Abs(block.Path)
+		if storekind.Of(block.Kind).HasPath {
+			access.Location, err = filepath.Abs(block.Path)
 			if err != nil {
 				return nil, err
 			}
-			access.Location = location
+		}
+		switch block.Kind {
+		case storekind.External:
+			continue
+		case storekind.S3:
+			access.Location = settings.String("endpoint") + "/" + settings.String("bucket") + "/" + settings.String("prefix")
+			access.Access = shortDigest(settings.String("access_key"), settings.String("secret_key"))
+		case storekind.Command:
+			access.Access = shortDigest(settings.Strings("restore")...)
 		}
 		all = append(all, access)
 	}

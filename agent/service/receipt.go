@@ -15,6 +15,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -155,7 +156,7 @@ func (s *Session) copyingTask() (policies.Task, bool) {
 		for _, task := range tasksOn(s.target, policy) {
 			info, hasStore := s.storeInfos[task.Store]
 			mayArchive := task.Allow.Has(policies.Capability{Kind: policies.AllowArchive})
-			if policy.ModeOf(task) == policies.Apply && mayArchive && hasStore && info.Kind != externalKind {
+			if policy.ModeOf(task) == policies.Apply && mayArchive && hasStore && !storekind.Of(info.Kind).IsExternal {
 				return task, true
 			}
 		}

@@ -15,16 +15,9 @@ import (
 	"github.com/mqhk/mqhk/agent/store/s3store"
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk/schema"
 	"github.com/mqhk/mqhk/policies"
-)
-
-// The values of "kind" in a store block.
-const (
-	directoryKind = "directory"
-	commandKind   = "command" // the user's own commands archive and restore segments
-	s3Kind        = "s3"
-	externalKind  = "external" // segments are saved outside mqhk
 )
 
 // noEncryption is the only value of "encryption" in a store block.
@@ -57,7 +50,7 @@ func storeSchemas() map[string]schema.Schema {
 		Doc: "Time between the prune that marks a copy and the prune that may delete it. With `0s`, a prune deletes at once, " +
 			"even a copy that another host needs."}
 	return map[string]schema.Schema{
-		s3Kind: {Doc: "Copies in a bucket of Amazon S3 or a compatible server; see docs/guides/stores.md.", Fields: []schema.Field{
+		storekind.S3: {Doc: "Copies in a bucket of Amazon S3 or a compatible server; see docs/guides/stores.md.", Fields: []schema.Field{
 			{Name: "endpoint", Kind: schema.String, Required: true, Doc: "URL of the server, such as `https://s3.eu-west-1.amazonaws.com`."},
 			{Name: "bucket", Kind: schema.String, Required: true, Doc: "Name of the bucket, which must exist."},
 			{Name: "prefix", Kind: schema.String, Doc: "Directory of the store in the bucket (default the whole bucket)."},
@@ -74,14 +67,14 @@ func storeSchemas() map[string]schema.Schema {
 				Doc: "Take new copies without `encryption_identity`. Whoever can read the bucket can then read the messages in them."},
 			compress, localRate, library, identity, recipients, grace,
 		}},
-		directoryKind: {Doc: "Copies in a directory.", Fields: []schema.Field{
+		storekind.Directory: {Doc: "Copies in a directory.", Fields: []schema.Field{
 			compress, localRate, library, identity, recipients, grace,
 			{Name: "timeout", Kind: schema.Duration, Default: store.DefaultTimeout, Min: int64(time.Second), Max: int64(time.Hour),
 				Doc: "Time in which the file system must respond. Changes and content get four times as long, and a sync one more second per MiB."},
 		}},
-		externalKind: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
+		storekind.External: {Doc: "Your own backups save the segments. A receiver is kept until the system shows that it was saved " +
 			"after it was detached, an extent until `mqhk note saved` names it."},
-		commandKind: {Doc: commandStoreDoc, Fields: []schema.Field{
+		storekind.Command: {Doc: commandStoreDoc, Fields: []schema.Field{
 			{Name: "archive", Kind: schema.Strings, Required: true, Doc: "Program and arguments that store a segment read from standard input."},
 			{Name: "verify", Kind: schema.Strings, Required: true, Doc: "Command that verifies that the archive has an intact copy."},
 			{Name: "restore", Kind: schema.Strings, Required: true, Doc: "Command that writes a segment to standard output."},
@@ -122,15 +115,15 @@ func newStore(block policies.Store, settings schema.Value, checksums store.Ledge
 	compress := settings.Bool("compress")
 	grace := settings.Duration("grace_period")
 	switch block.Kind {
-	case externalKind:
+	case storekind.External:
 		return store.NewExternal(block.Name), nil
-	case commandKind:
+	case storekind.Command:
 		return cmdstore.New(cmdstore.Config{
 			Name: block.Name, Path: block.Path, Rate: rate, Env: settings.Strings("env"), Timeout: settings.Duration("timeout"),
 			Archive: settings.Strings("archive"), Verify: settings.Strings("verify"), Restore: settings.Strings("restore"), Ledger: checksums,
 		})
-	case s3Kind:
-		requiresKey := settings.String("encryption") != noEncryption
+	case storekind.S3:
+		requiresKey := storekind.Of(block.Kind).RequiresKey && settings.String("encryption") != noEncryption
 		if !requiresKey && keys != nil {
 			return nil, fmt.Errorf(`store %s: encryption = "none" contradicts "encryption_identity"; remove the line encryption = "none"`, block.Name)
 		}

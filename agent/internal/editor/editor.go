@@ -19,6 +19,7 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/humanize"
 	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -219,7 +220,7 @@ func (e Editor) withStoreNamed(edits []finding.Edit, tasks []policyTask) ([]find
 		candidates = append(candidates, store.Name)
 	}
 	for _, name := range candidates {
-		if store, ok := e.Config.Store(name); ok && store.Kind != "external" {
+		if store, ok := e.Config.Store(name); ok && !storekind.Of(store.Kind).IsExternal {
 			return slices.Replace(slices.Clone(edits), i, i+1, finding.Set("store", name)), nil
 		}
 	}

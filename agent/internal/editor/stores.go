@@ -8,6 +8,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/repeat"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/policies"
 )
 
@@ -27,7 +28,7 @@ func (d *describer) describeStores(targets []mq.Target) {
 		switch tasks := withStore(store.Name); {
 		case isOnlyZOS:
 			d.say("Store %q gets no log and is not pruned for z/OS, which uses no stores.", store.Name)
-		case store.Kind == "external":
+		case storekind.Of(store.Kind).IsExternal:
 			d.say("Store %q stands for your own backups, so mqhk copies no log to it and does not prune it.", store.Name)
 		case len(tasks) > 0:
 			d.describeCopying(store, tasks)
@@ -49,7 +50,7 @@ func (d *describer) describeUnused(store policies.Store, targets []mq.Target, ca
 	pruned := "It is not pruned."
 	for _, p := range d.sitePolicies() {
 		for _, s := range p.StoreTasks {
-			if s.Prunes(store.Name) && isPrunable(store) && (len(targets) == 0 || slices.ContainsFunc(targets, p.AsTask(s).Selects)) {
+			if s.Prunes(store.Name) && storekind.Of(store.Kind).IsPrunable && (len(targets) == 0 || slices.ContainsFunc(targets, p.AsTask(s).Selects)) {
 				pruned = fmt.Sprintf("Policy %s prunes the log that it may still have.", p.Name)
 			}
 		}
@@ -59,7 +60,7 @@ func (d *describer) describeUnused(store policies.Store, targets []mq.Target, ca
 		d.adviseCopying(store, group)
 	}
 	for _, group := range repeat.Group(candidates, func(t logTask) string { return t.policy.Name }) {
-		if isPrunable(store) && !group[0].policy.HasPruneBlock() {
+		if storekind.Of(store.Kind).IsPrunable && !group[0].policy.HasPruneBlock() {
 			d.say("The store then grows until it is pruned.")
 			d.advisePruning(store, group)
 		}
@@ -96,7 +97,7 @@ func (t logTask) copyState(store policies.Store) copyState {
 }
 
 func lacksEncryption(store policies.Store) bool {
-	return store.Kind == "s3" && store.Settings.Get("encryption_identity") == nil && store.Settings.Get("encryption") == nil
+	return storekind.Of(store.Kind).RequiresKey && store.Settings.Get("encryption_identity") == nil && store.Settings.Get("encryption") == nil
 }
 
 func (t logTask) lacksLibrary(store policies.Store) bool {
@@ -167,11 +168,6 @@ func (d *describer) canChangePolicy(group []logTask) bool {
 	return slices.ContainsFunc(group, func(t logTask) bool { return !t.policy.BlockSets(t.Task, "unsaved") })
 }
 
-// isPrunable reports whether mqhk can delete the copies in a store.
-func isPrunable(store policies.Store) bool {
-	return store.Kind != "external" && store.Kind != "command"
-}
-
 // pruneState says whether the copies of a task are pruned. needsEdit is set if its policy lacks a prune.
 type pruneState struct {
 	verb, explanation string
@@ -206,7 +202,7 @@ func (d *describer) pruneState(store policies.Store, t logTask) pruneState {
 }
 
 func (d *describer) describePruning(store policies.Store, tasks []logTask) {
-	if !isPrunable(store) {
+	if !storekind.Of(store.Kind).IsPrunable {
 		d.say("Store %q is not pruned, because mqhk cannot delete from a store of kind %s.", store.Name, store.Kind)
 		return
 	}

@@ -26,6 +26,7 @@ import (
 	"github.com/mqhk/mqhk/core/observe"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -219,7 +220,7 @@ type saveFile struct {
 // saveFileFor returns the save file of a receiver in the store's library.
 func saveFileFor(id recovery.SegmentID, store connect.Store) (saveFile, error) {
 	switch {
-	case store.Kind == "external":
+	case storekind.Of(store.Kind).IsExternal:
 		return saveFile{}, connect.ErrExternalStore
 	case store.Library == "":
 		return saveFile{}, connect.ErrNoLibrary

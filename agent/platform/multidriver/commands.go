@@ -11,6 +11,7 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/shell"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -78,7 +79,7 @@ func (Driver) RestoreCommands(id recovery.SegmentID, store connect.Store) ([]sdk
 	if _, _, err := mq.ParseExtent(id.Name); err != nil {
 		return nil, fmt.Errorf("restoring: %w", err)
 	}
-	if store.Kind == "external" {
+	if storekind.Of(store.Kind).IsExternal {
 		return nil, fmt.Errorf("restoring extent %s: %w", id, connect.ErrExternalStore)
 	}
 	return nil, nil

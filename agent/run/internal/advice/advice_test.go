@@ -12,7 +12,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/agent/run/internal/guard"
 	"github.com/mqhk/mqhk/agent/run/internal/snapshot"
-	"github.com/mqhk/mqhk/agent/run/internal/storecheck"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -83,7 +82,7 @@ func TestFreeSpaceSteps(t *testing.T) {
 			steps: "nothing:100-101 media-recovery:102-103+", missing: `lacks "archive"`, met: true},
 		{name: "store not configured", bytesToFree: 300, change: func(r *Request) { r.Stores = nil },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "not configured", met: true},
-		{name: "the store is external", bytesToFree: 300, change: func(r *Request) { r.Stores["vault"] = connect.Store{Kind: storecheck.ExternalKind} },
+		{name: "the store is external", bytesToFree: 300, change: func(r *Request) { r.Stores["vault"] = connect.Store{Kind: "external"} },
 			steps: "nothing:100-101 media-recovery:102-103+", missing: "the site must save them first", met: true},
 		{name: "the step also changes another policy", bytesToFree: 300, change: func(r *Request) {
 			r.Task.Constraints = append(r.Task.Constraints, guard.Constraint{Policy: "nightly", Rule: recovery.RetentionRule{Strategy: recovery.Conservative, Unsaved: recovery.DeleteUnsaved}})

@@ -14,6 +14,7 @@ import (
 	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/core/recovery"
+	"github.com/mqhk/mqhk/internal/storekind"
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -28,7 +29,7 @@ type Checker struct {
 func (c Checker) migrates() bool { return c.Task.Driver.Traits().Migrates }
 
 // IsExternal reports whether the site's own software makes the copies.
-func (c Checker) IsExternal() bool { return c.Stores[c.Task.Store].Kind == ExternalKind }
+func (c Checker) IsExternal() bool { return storekind.Of(c.Stores[c.Task.Store].Kind).IsExternal }
 
 // PlanFindings returns the problems of the store to which a plan archives.
 func (c Checker) PlanFindings(ctx context.Context, plan sdk.Plan) []finding.Finding {
@@ -117,18 +118,13 @@ func DeletesAwaitingArchive(plan sdk.Plan) (segments int, bytes int64) {
 	return segments, bytes
 }
 
-// ExternalKind is the kind of store whose copies are made by the operator's own backup
-// software. mqhk copies nothing, and retains a segment until the system reports it as
-// saved.
-const ExternalKind = "external"
-
 // RetainUncopied changes a plan so that it retains segments instead of archiving them: all
 // of them if the store is external or a copy has failed, and those that a note needs if there is
 // no store. It removes the actions on those segments, and all that depend on a removed action.
 func (c Checker) RetainUncopied(plan *sdk.Plan) {
 	settings, hasStore := c.Stores[c.Task.Store]
 	hasFailed := c.Copying != perform.CopiesWork
-	if c.migrates() || hasStore && settings.Kind != ExternalKind && !hasFailed {
+	if c.migrates() || hasStore && !storekind.Of(settings.Kind).IsExternal && !hasFailed {
 		return
 	}
 	retained := make(map[recovery.SegmentID]bool)
