@@ -73,6 +73,7 @@ func TaskObservation(rec record.Record, t record.Target) *Observation {
 		}
 		f, instructions := t.WithInstructions(f)
 		found := Found{Finding: f, Instructions: instructions, NeedsApply: !rec.IsDryRun(t) && !isVerification && needsApply(f, t)}
+		found.IsOfOtherTask = !t.ManagesLog()
 		if cause, ok := visibleCause(f, t); ok {
 			found.NeedsApply = false
 			found.cause = cause

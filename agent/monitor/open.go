@@ -35,7 +35,9 @@ type Found struct {
 	// IgnoredForRecovery is set if the finding says nothing about the present recoverability: its
 	// task does not report on recovery, or it is only a doubt that no dry run could confirm.
 	IgnoredForRecovery bool
-	cause              finding.Subject // of a failed action, if a dry run can see it
+	// IsOfOtherTask is set if a task has found it, and not one that [record.Target.ManagesLog].
+	IsOfOtherTask bool
+	cause         finding.Subject // of a failed action, if a dry run can see it
 
 	// isPreliminary marks a finding of a watch about which a run can say more. It counts only
 	// while no run reports the same.

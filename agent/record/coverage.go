@@ -172,3 +172,7 @@ func (r Record) Kind(t Target) string {
 func (t Target) NeedsRestore() bool {
 	return t.Totals.Archived+t.Totals.Lost > 0 || slices.ContainsFunc(t.Segments, func(s Segment) bool { return s.CopyIsNeeded })
 }
+
+// ManagesLog reports whether the task is one that deletes log. A finding of any other task, such as
+// a script or a backup, blocks only that task.
+func (t Target) ManagesLog() bool { return t.Script == "" && t.Strategy != "" }

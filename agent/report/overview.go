@@ -216,7 +216,7 @@ func isOnlyOfOtherTasks(f finding.Finding, plans []record.Target) bool {
 		if !slices.ContainsFunc(p.Findings, func(other finding.Finding) bool { return other.Subject() == f.Subject() }) {
 			continue
 		}
-		if p.Script == "" && p.Strategy != "" {
+		if p.ManagesLog() {
 			return false
 		}
 		isReported = true

@@ -29,6 +29,7 @@ type Finding struct {
 
 	checkedBy         string // the scheduled task whose run can end it, if any
 	countsForRecovery bool   // see [monitor.Found]
+	isOfOtherTask     bool   // likewise
 }
 
 // Group returns one finding for each cause on each target, with the others in Related.
@@ -72,6 +73,9 @@ func (s *Status) addUnlessReported(findings []finding.Finding) {
 func (f Finding) MostBlocked() string {
 	most := ""
 	for _, related := range Ungroup(f) {
+		if related.isOfOtherTask {
+			continue
+		}
 		if related.BlocksAllLog() {
 			return related.Blocked()
 		}

@@ -364,6 +364,7 @@ func (f *Fleet) describe(target mq.Target, open monitor.OpenFinding, tasks []exp
 	source := open.Source
 	described := Finding{Target: target.Name, Task: source.Task, Run: source.Run, Finding: open.Finding, Instructions: open.Instructions, NeedsApply: open.NeedsApply}
 	described.countsForRecovery = !open.IgnoredForRecovery
+	described.isOfOtherTask = open.IsOfOtherTask
 	if source.Task == "" {
 		return described
 	}
