@@ -51,7 +51,7 @@ func TestPragmas(t *testing.T) {
 	sqliteOnly(t)
 	l := mustOpen(t, stateDir(t), Options{BusyTimeout: 3 * time.Second})
 	// synchronous 2 is FULL; the application ID is "MQHK" in ASCII.
-	for pragma, want := range map[string]string{"journal_mode": strings.ToLower(sqlitedriver.JournalMode), "synchronous": "2", "busy_timeout": "3000", "application_id": "1297172555", "user_version": "14"} {
+	for pragma, want := range map[string]string{"journal_mode": strings.ToLower(sqlitedriver.JournalMode), "synchronous": "2", "busy_timeout": "3000", "application_id": "1297172555", "user_version": "15"} {
 		var got string
 		must(t, l.db.QueryRow("PRAGMA "+pragma).Scan(&got))
 		if got != want {

@@ -27,6 +27,7 @@ func migrations() []migration {
 		{12, func(*migrator) error { return nil }}, // version 11 would take a peer in doubt for an instance; see [record.Peer]
 		{13, migrateTo13},
 		{14, func(*migrator) error { return nil }}, // version 13 would drop [record.Watch.Storage] and [record.Watch.Survey], and their alarms
+		{15, func(*migrator) error { return nil }}, // version 14 would show a remedy without its block; see [record.Target.Edits]
 	}
 }
 

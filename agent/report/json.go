@@ -31,6 +31,11 @@ func encodeJSON(rec record.Record) (string, error) {
 		if w := monitor.TaskWindow(t); w != nil && w.UsableSince.IsZero() {
 			t.Recovery.Window = &record.Window{Seconds: w.Seconds, Promise: t.Recovery.Window.Promise, LastBackup: t.Recovery.Window.LastBackup}
 		}
+		for i, f := range t.Findings {
+			if shown, instructions := t.WithInstructions(f); len(t.Edits) > 0 { // an old remedy already has them
+				t.Findings[i].Remedy = instructions.After(shown.Remedy)
+			}
+		}
 		report.Targets = append(report.Targets, JSONTarget{t, healthOf(rec, t), monitor.RecoverabilityOf(t).String()})
 	}
 	var out strings.Builder

@@ -190,7 +190,7 @@ func (h *handler) fleet(r *http.Request) (data fleetData, err error) {
 type targetData struct {
 	targetSummary
 	restoreData
-	Findings         []fleet.Finding      `json:"findings"` // also the informational ones
+	Findings         fleet.Findings       `json:"findings"` // also the informational ones
 	Info             []fleet.Finding      `json:"-"`
 	Probes           []record.Object      `json:"probes,omitempty"`        // of the FDC files
 	Configuration    []record.Object      `json:"configuration,omitempty"` // its latest backup and changes

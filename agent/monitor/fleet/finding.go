@@ -2,6 +2,8 @@ package fleet
 
 import (
 	"cmp"
+	"encoding/json/jsontext"
+	"encoding/json/v2"
 	"fmt"
 	"slices"
 	"strings"
@@ -22,14 +24,26 @@ type Finding struct {
 	Observed time.Time `json:"observed,omitzero"`
 	finding.Finding
 	// Instructions continue the remedy, for example with the target block for the edit.
-	Instructions finding.Instructions `json:"instructions,omitempty"`
+	Instructions finding.Instructions `json:"-"`
 	NeedsApply   bool                 `json:"needs_apply,omitempty"` // a dry run cannot end it
 	// Related are its copies from other tasks, and its effects; see [Group].
-	Related []Finding `json:"related,omitempty"`
+	Related Findings `json:"related,omitempty"`
 
 	checkedBy         string // the scheduled task whose run can end it, if any
 	countsForRecovery bool   // see [monitor.Found]
 	isOfOtherTask     bool   // likewise
+}
+
+// Findings is a list whose JSON has the instructions of each finding in its "remedy".
+type Findings []Finding
+
+// MarshalJSONTo implements [json.MarshalerTo].
+func (list Findings) MarshalJSONTo(encoder *jsontext.Encoder) error {
+	printed := slices.Clone([]Finding(list))
+	for i, f := range printed {
+		printed[i].Remedy = f.FullRemedy()
+	}
+	return json.MarshalEncode(encoder, printed)
 }
 
 // Group returns one finding for each cause on each target, with the others in Related.

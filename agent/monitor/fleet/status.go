@@ -22,7 +22,7 @@ type Status struct {
 	Schema   string         `json:"schema"`
 	Time     time.Time      `json:"time,omitzero"`
 	State    monitor.State  `json:"state"`    // of mqhk and all targets; never better than that of the worst target
-	Findings []Finding      `json:"findings"` // those that are not about one target
+	Findings Findings       `json:"findings"` // those that are not about one target
 	Agents   []ledger.Agent `json:"agents"`
 	Targets  []*Target      `json:"targets"`            // worst first; empty if the ledger could never be read
 	Excluded []string       `json:"excluded,omitempty"` // the targets that an operator leaves alone; they are not in Targets
@@ -66,7 +66,7 @@ type Target struct {
 	Simulated      bool                   `json:"simulated,omitempty"`
 	State          monitor.State          `json:"state"`
 	Mode           policies.Mode          `json:"mode,omitempty"` // apply, plan or [Mixed]; absent if no task matches
-	Findings       []Finding              `json:"findings"`       // one for each cause: critical ones, then warnings
+	Findings       Findings               `json:"findings"`       // one for each cause: critical ones, then warnings
 	Promises       []monitor.Verdict      `json:"promises"`
 	Recoverability monitor.Recoverability `json:"recoverable"`
 	Restore        *Restore               `json:"restore,omitempty"`       // nil if no recovery needs a store
