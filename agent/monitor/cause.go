@@ -13,16 +13,20 @@ import (
 func GroupByCause[T any](items []T, findingOf func(T) finding.Finding) [][]T {
 	type candidate struct {
 		finding.Finding
-		index, rank int
+		index, rank, edits int
 	}
 	candidates := make([]candidate, len(items))
 	for i, item := range items {
 		f := findingOf(item)
-		candidates[i] = candidate{f, i, f.CauseRank()}
+		candidates[i] = candidate{Finding: f, index: i, rank: f.CauseRank()}
+		if f.Edit != (finding.Edit{}) {
+			candidates[i].edits = 1
+		}
 	}
-	// Of two findings that explain each other, the one with the more detailed remedy leads.
+	// Of two findings that explain each other, one with an edit leads, and then the longer remedy.
 	slices.SortStableFunc(candidates, func(a, b candidate) int {
-		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(b.rank, a.rank), cmp.Compare(len(b.Remedy), len(a.Remedy)))
+		return cmp.Or(cmp.Compare(b.Severity, a.Severity), cmp.Compare(b.rank, a.rank),
+			cmp.Compare(b.edits, a.edits), cmp.Compare(len(b.Remedy), len(a.Remedy)))
 	})
 
 	type problem struct {

@@ -35,7 +35,7 @@ type Found struct {
 	// IgnoredForRecovery is set if the finding says nothing about the present recoverability: its
 	// task does not report on recovery, or it is only a doubt that no dry run could confirm.
 	IgnoredForRecovery bool
-	// IsOfOtherTask is set if a task has found it, and not one that [record.Target.ManagesLog].
+	// IsOfOtherTask is set if its task deletes no log, like a configuration backup; see [record.Target.ManagesLog].
 	IsOfOtherTask bool
 	cause         finding.Subject // of a failed action, if a dry run can see it
 

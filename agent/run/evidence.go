@@ -15,6 +15,10 @@ import (
 	"github.com/mqhk/mqhk/core/mq"
 )
 
+// lastChanceTimeout is how long the watch after a run waits for a queue manager that has hung
+// throughout. One that has recovered answers at once.
+const lastChanceTimeout = 5 * time.Second
+
 // watcher watches the targets and measures their disks, before and after the tasks of a run.
 type watcher struct{ Options }
 
@@ -53,16 +57,15 @@ func (r *runner) watchAfterRun(ctx context.Context, results []result) {
 		if slices.ContainsFunc(own, result.hasCleanedUp) { // after a signal, the status would still show the full disk
 			ctx = operation.Finishing(ctx)
 		}
-		isReachable := request.Unreachable == nil
-		if timeout := r.silence.Timeout(request.Target); isReachable && timeout != nil && timeout.After >= operation.ConditionTimeout {
-			request.Unreachable = timeout // the watch would wait in vain too
+		if timeout := r.silence.Timeout(request.Target); timeout != nil && timeout.After >= operation.ConditionTimeout {
+			request.Timeout = lastChanceTimeout
 		}
 		request.KeptLog = w.keptLogs(own)
 		request.ClaimHost = r.hostClaimer(request.Target)
 		if watch := w.watch(ctx, request); watch.Failures == 0 {
 			recordDisks(own, watch, true)
 			w.recordLateStop(own, watch)
-		} else if isReachable && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
+		} else if request.Unreachable == nil && slices.ContainsFunc(own, result.reportsDisks) { // perhaps only the status is missing
 			ctx := r.silence.Attach(ctx)
 			_ = w.Observe(ctx, request.Target, func(cache *querycache.Cache) error { // the watch has recorded the failure
 				disks := w.measureDisks(ctx, own[0].job, cache).After(watch.Disks)

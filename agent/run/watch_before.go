@@ -11,8 +11,9 @@ import (
 )
 
 const (
-	// watchPatience is how long all targets wait for the last watch before an apply. A slow host needs
-	// no more: its targets first wait for their own watches, and then observe twice before they delete.
+	// watchPatience is how long an apply waits after it has started the last watch. Suppose that QM1
+	// and QM2 share a disk on a slow host, where a watch takes ten seconds. QM2 is still measured
+	// before QM1 frees the disk, because QM1 waits for its own watch and then observes its log twice.
 	watchPatience = 2 * time.Second
 	// watchBeforeTimeout lets a target that hangs fail within two minutes, including one query of its tasks.
 	watchBeforeTimeout = 45 * time.Second
@@ -23,7 +24,8 @@ type earlyWatches map[string]chan struct{}
 
 // watchBeforeApply measures the log disks before a manual apply frees any of them, which shows
 // how much they have grown since the last one. An agent has just done that. Targets may share a
-// disk, so it waits for all of them, but not for one that hangs.
+// disk, so it waits for all of them, but not for one that hangs. Only if all its slots hang does
+// the rest wait for them.
 func (r *runner) watchBeforeApply(ctx context.Context, jobs []job) earlyWatches {
 	if !r.isApply() || r.Key != "" || !r.RecordLogSpace {
 		return nil

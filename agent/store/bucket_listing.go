@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"io/fs"
+	"slices"
+	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -20,6 +22,9 @@ type bucketListing struct {
 	objects   map[string]Object
 	manifests map[string][]byte // the last that were prefetched
 	cache     *manifestCache    // nil until a manifest is needed
+	// samples are fetched even if they are cached. A bucket can still be listed when nothing can be
+	// read, as after the permission or a KMS key was withdrawn.
+	samples []string
 }
 
 // state is zero if the server gives objects no version.
@@ -41,12 +46,13 @@ func (l *bucketListing) states(_ context.Context, names []string) ([]fileState, 
 func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
 	if l.cache == nil && len(names) > 0 {
 		l.cache = loadManifestCache(ctx, l.storage.bucket.Location(), l.dir)
+		l.samples = l.firstAndLastManifest()
 	}
 	l.manifests = make(map[string][]byte, len(names))
 	var missing []Object
 	for _, name := range names {
 		object, isListed := l.objects[name]
-		if text := l.cache.get(object); text != nil {
+		if text := l.cache.get(object); text != nil && !slices.Contains(l.samples, name) {
 			l.manifests[name] = text
 		} else if isListed && object.Size <= maxPrefetchBytes {
 			missing = append(missing, object)
@@ -74,6 +80,19 @@ func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
 	return group.Wait()
 }
 
+func (l *bucketListing) firstAndLastManifest() []string {
+	var keys []string
+	for key := range l.objects {
+		if strings.HasSuffix(key, manifestSuffix) {
+			keys = append(keys, key)
+		}
+	}
+	if len(keys) == 0 {
+		return nil
+	}
+	return []string{slices.Min(keys), slices.Max(keys)}
+}
+
 func (l *bucketListing) readManifest(ctx context.Context, name string) ([]byte, error) {
 	if text := l.manifests[name]; text != nil {
 		return text, nil
@@ -88,7 +107,7 @@ func (l *bucketListing) size(ctx context.Context, name string) (int64, error) {
 	return l.storage.size(ctx, name)
 }
 
-func (l *bucketListing) end(context.Context) {
+func (l *bucketListing) end() {
 	if l.cache == nil {
 		return
 	}

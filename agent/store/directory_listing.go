@@ -106,4 +106,4 @@ func (*directoryListing) findOffline(context.Context, []string) (map[string]bool
 	return nil, nil
 }
 
-func (*directoryListing) end(context.Context) {}
+func (*directoryListing) end() {}

@@ -64,7 +64,7 @@ func (r *Repository) List(ctx context.Context, queueManager string) iter.Seq2[re
 }
 
 // Entries implements [Catalog]. Each error names the file, and wraps ErrBadManifest if
-// cannot use the manifest. Iteration continues after such an error.
+// the manifest is unusable. Iteration continues after such an error.
 func (r *Repository) Entries(ctx context.Context, queueManager string) iter.Seq2[Entry, error] {
 	return func(yield func(Entry, error) bool) {
 		dirs, err := r.queueManagerDirs(ctx, queueManager)
@@ -114,7 +114,7 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 	if len(names) > maxNames/2 {
 		return fail(ErrTooManyFiles)
 	}
-	defer files.end(ctx)
+	defer files.end()
 	reader := manifestReader{storage: r.storage, files: files, dir: dir, keys: r.keys, memory: memoryOf(ctx)}
 	var entries []Entry
 	for batch := range slices.Chunk(names, listBatch) {
@@ -183,8 +183,8 @@ type listedCopy struct {
 	manifest    *checkedManifest // nil until it is read; listings share it
 	textBytes   int
 	excessBytes int
-	content     string // its path, if the store has the content
-	hasContent  bool   // the content could be opened, and had the right size
+	content     string // its path
+	hasContent  bool   // this run has opened the content, and it still has the right size
 }
 
 // manifestReader reads the manifests of one directory, within the limits of a listing.

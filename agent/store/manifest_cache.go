@@ -81,7 +81,7 @@ func (c *manifestCache) get(object Object) []byte {
 
 // add caches a manifest, unless it is damaged: that may have happened on the way, and must not last.
 func (c *manifestCache) add(object Object, text []byte) {
-	if !c.config.IsWritable || c.config.Dir == "" || c.bytes+len(text) > maxCacheBytes || object.Version == "" {
+	if !c.config.IsWritable || c.config.Dir == "" || c.bytes+len(text) > maxCacheBytes || object.Version == "" || c.get(object) != nil {
 		return
 	}
 	if _, err := parseManifest(text, nil); err != nil {

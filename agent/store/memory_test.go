@@ -5,6 +5,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
@@ -179,8 +180,8 @@ func TestManifestsAreReadOnce(t *testing.T) {
 		{"the next, which must notice decay", inDirectory, true, copies},
 		{"a dry run on a bucket", inBucket, false, copies},
 		{"an apply after it", inBucket, true, copies},
-		{"the next apply", inBucket, true, 0},
-		{"a dry run after it", inBucket, false, 0},
+		{"the next apply, which takes two samples", inBucket, true, 2},
+		{"a dry run after it", inBucket, false, 2},
 	} {
 		reads.Store(0)
 		ctx := Remember(t.Context(), CacheConfig{Dir: cacheDir, IsWritable: run.isApply})
@@ -192,5 +193,23 @@ func TestManifestsAreReadOnce(t *testing.T) {
 		if got := reads.Load(); got != run.want {
 			t.Errorf("%s reads %d manifests, want %d", run.name, got, run.want)
 		}
+	}
+}
+
+// deniedBucket can be listed, but not read.
+type deniedBucket struct{ Bucket }
+
+func (deniedBucket) Get(context.Context, string) (io.ReadCloser, int64, error) {
+	return nil, 0, fs.ErrPermission
+}
+
+func TestCacheHidesNoUnreadableBucket(t *testing.T) {
+	bucket := newMemoryBucket()
+	put(t, newStoreIn(bucket), extent("S0000001.LOG"), Metadata{}, []byte("log"))
+	cache := CacheConfig{Dir: t.TempDir(), IsWritable: true}
+	describeEntries(Remember(t.Context(), cache), newStoreIn(bucket))
+	got := describeEntries(Remember(t.Context(), cache), newStoreIn(deniedBucket{bucket}))
+	if len(got) != 1 || !strings.Contains(got[0], fs.ErrPermission.Error()) {
+		t.Errorf("got %q, want the refusal", got)
 	}
 }

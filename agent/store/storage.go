@@ -55,7 +55,7 @@ type listing interface {
 	// findOffline reports for which of the named files a read would fail with ErrOffline.
 	findOffline(ctx context.Context, names []string) (map[string]bool, error)
 	// end is called after the last read.
-	end(ctx context.Context)
+	end()
 }
 
 // fileState changes when a file is written. It is zero if there is no such file, or if that is unknown.

@@ -399,8 +399,8 @@ func isCopyAbandoned(ctx context.Context) bool {
 }
 
 // archive performs the first of some ready archive actions, or all of them, and returns their
-// results. Files are copied at the same time: the second keeps the store's compression workers
-// busy while the first waits for the disk. Other segments are saved by commands in a single job.
+// results. Files are copied at the same time: some keep the store's compression workers
+// busy while others wait for the disk. Other segments are saved by commands in a single job.
 func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.Step, reserve int64, meter *progress.Meter) ([]Result, error) {
 	if s.Task.Driver.Traits().Migrates {
 		return s.migrate(ctx, log, steps, meter)
@@ -429,6 +429,8 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 			results := make([]Result, len(actions))
 			var wg sync.WaitGroup
 			for i, action := range actions {
+				// The copies share the store's rate, and an archive product takes them one after another.
+				action.Timeout = time.Duration(len(actions)) * cmp.Or(action.Timeout, archiveTimeout)
 				wg.Go(func() { results[i] = s.archiveOne(ctx, snap, action, reserve, meter) })
 			}
 			wg.Wait()
@@ -502,8 +504,7 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 	if err != nil {
 		return stored, fmt.Errorf("not saved: %w", err)
 	}
-	timeout := cmp.Or(action.Timeout, archiveTimeout)
-	saveCtx, cancel := actionContext(ctx, timeout)
+	saveCtx, cancel := actionContext(ctx, action.Timeout)
 	defer cancel()
 	content, err := s.writer.Save(saveCtx, action.Segment, s.Env.Stores[action.Store])
 	s.failures.record(err)
@@ -548,7 +549,7 @@ func (s *segments) copyToStore(ctx context.Context, snap snapshot.Snapshot, acti
 	if content.SaveFile {
 		metadata.Form = store.SaveFile
 	}
-	copyCtx, cancelCopy := copyContext(ctx, timeout)
+	copyCtx, cancelCopy := copyContext(ctx, action.Timeout)
 	defer cancelCopy()
 	return backend.Put(copyCtx, segment, metadata, item.Reader(s.checksums.Reader(ctx, action.Segment.Name, content.Bytes, buffered)))
 }
@@ -558,7 +559,7 @@ func (s *segments) archivesAtOnce() int {
 	if s.Task.Driver.Traits().Migrates {
 		return s.removalsPerCall()
 	}
-	return store.MaxConcurrentPuts // some are compressed while others wait for the disk
+	return store.MaxConcurrentPuts
 }
 
 // migrate has the system's storage manager move segments off disk. That does not change whether

@@ -405,10 +405,10 @@ func writeStatusFindings(out *cliutil.Text, findings []fleet.Finding, verbose bo
 }
 
 func writeRemedy(out *cliutil.Text, f fleet.Finding) {
-	if f.Remedy == "" {
-		return
-	}
 	for _, p := range append(finding.Instructions{{Text: f.Remedy}}, f.Instructions...) {
+		if p.Text == "" {
+			continue
+		}
 		if !p.IsCode {
 			out.Printf(remedyIndent)
 			out.Wrapped(remedyIndent, p.Text)
