@@ -3,14 +3,17 @@
 package cliutil
 
 import (
+	"bytes"
 	"cmp"
 	"encoding/json"
+	"encoding/json/jsontext"
+	jsonv2 "encoding/json/v2"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
 	"os"
-	"strings"
+	"slices"
 	"sync/atomic"
 	"time"
 
@@ -166,16 +169,31 @@ func (a *App) PrintText(value any, writeText func(*Text)) error {
 	}
 }
 
-// PrintJSON writes value to standard output as JSON.
+// PrintJSON writes value to standard output as JSON. It holds only a part of the text in memory.
 func (a *App) PrintJSON(value any) error {
-	var encoded strings.Builder
-	encoder := json.NewEncoder(&encoded)
-	encoder.SetIndent("", "  ")
-	encoder.SetEscapeHTML(false)
-	if err := encoder.Encode(value); err != nil {
+	out := &jsonEscaper{out: a.Stdout}
+	err := jsonv2.MarshalWrite(out, value, json.DefaultOptionsV1(), jsontext.WithIndent("  "), jsontext.EscapeForHTML(false))
+	if err == nil {
+		_, err = io.WriteString(out, "\n")
+	}
+	if err != nil {
 		return Failed(fmt.Errorf("writing the result: %w", err))
 	}
-	return a.write(plaintext.EscapeJSON(encoded.String()))
+	return nil
+}
+
+// jsonEscaper applies [plaintext.EscapeJSON] to whole lines, because a write may end within a character.
+type jsonEscaper struct {
+	out     io.Writer
+	pending []byte
+}
+
+func (e *jsonEscaper) Write(p []byte) (int, error) {
+	e.pending = append(e.pending, p...)
+	end := bytes.LastIndexByte(e.pending, '\n') + 1
+	_, err := io.WriteString(e.out, plaintext.EscapeJSON(string(e.pending[:end])))
+	e.pending = slices.Delete(e.pending, 0, end)
+	return len(p), err
 }
 
 // WriteReport writes the report of a plan or run to standard output. It adds the
