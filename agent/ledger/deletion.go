@@ -40,11 +40,7 @@ type Deletion struct {
 	Store   string    `json:"store"`   // from which a copy was deleted
 	Bytes   *int64    `json:"bytes"`   // nil if it was not recorded
 	Outcome sdk.State `json:"outcome"` // done or unknown
-	User    string    `json:"user"`
-	Host    string    `json:"host"`
-	Policy  string    `json:"policy"`
-	Task    string    `json:"task"`
-	Reason  string    `json:"reason"`
+	*DeletionCause
 	// CopyStore and CopyName say where mqhk had a copy of the object; they are empty if it
 	// had none. CopyDeleted is set if mqhk has since deleted that too.
 	CopyStore   string    `json:"copy_store"`
@@ -53,9 +49,27 @@ type Deletion struct {
 	Run         string    `json:"run"`
 }
 
+// DeletionCause says who deleted an object, and why. Deletions share it, because a year has very many.
+type DeletionCause struct {
+	User   string `json:"user"`
+	Host   string `json:"host"`
+	Policy string `json:"policy"`
+	Task   string `json:"task"`
+	Reason string `json:"reason"`
+}
+
+// setReason leaves the other deletions with the same cause unchanged.
+func (d *Deletion) setReason(reason string) {
+	if reason != d.Reason {
+		cause := *d.DeletionCause
+		cause.Reason = reason
+		d.DeletionCause = &cause
+	}
+}
+
 // DeletionList is the result of [Ledger.Deletions].
 type DeletionList struct {
-	Deletions []Deletion `json:"deletions"` // oldest first
+	Deletions []*Deletion `json:"deletions"` // oldest first
 	// RecordedSince is when the ledger was created, or the time before which it has expired.
 	RecordedSince time.Time `json:"recorded_since"`
 }
@@ -74,7 +88,7 @@ func (l *Ledger) Deletions(ctx context.Context, filter Filter) (DeletionList, er
 		return DeletionList{}, fmt.Errorf("reading the deletions: %w", err)
 	}
 	// Only now, because a later deletion can be that of a copy.
-	list.Deletions = slices.DeleteFunc(list.Deletions, func(d Deletion) bool {
+	list.Deletions = slices.DeleteFunc(list.Deletions, func(d *Deletion) bool {
 		return d.Time.Before(filter.Since) || !filter.Until.IsZero() && !d.Time.Before(filter.Until)
 	})
 	return list, nil
@@ -105,7 +119,7 @@ func (l *Ledger) HasRemovedSegments(ctx context.Context, target string) (bool, e
 }
 
 func (l *Ledger) deletions(ctx context.Context, filter Filter) (DeletionList, error) {
-	list := DeletionList{Deletions: []Deletion{}}
+	list := DeletionList{Deletions: []*Deletion{}}
 	expired, err := lastExpiry(ctx, l.db)
 	if err != nil {
 		return list, err
@@ -119,30 +133,81 @@ func (l *Ledger) deletions(ctx context.Context, filter Filter) (DeletionList, er
 	if err != nil || len(runs) == 0 {
 		return list, err
 	}
-	last, err := l.LastSeq(ctx)
+	byRun, err := l.deletionsByRun(ctx, runs, filter.Target, max(runs[0].beginSeq-1, expired.Through))
 	if err != nil {
 		return list, err
 	}
-	trail := newAuditTrail(filter.Target)
-	if err := walkChain(ctx, l.db, max(runs[0].beginSeq-1, expired.Through), last, trail.add); err != nil {
-		return list, err
-	}
-	for _, run := range runs {
-		if run.mode != PruneMode && len(trail.byRun[run.id]) == 0 {
-			continue
-		}
-		rec, err := l.Run(ctx, run.id)
-		if err != nil {
-			return list, err
-		}
-		if filter.Target != "" {
-			rec = rec.Only(filter.Target)
-		}
-		list.Deletions = append(list.Deletions, trail.deletionsOf(rec)...)
+	for _, deletions := range byRun {
+		list.Deletions = append(list.Deletions, deletions...)
 	}
 	linkDeletedCopies(list.Deletions)
-	slices.SortStableFunc(list.Deletions, func(a, b Deletion) int { return a.Time.Compare(b.Time) })
+	slices.SortStableFunc(list.Deletions, func(a, b *Deletion) int { return a.Time.Compare(b.Time) })
 	return list, nil
+}
+
+// deletionsByRun returns the deletions of each run. It verifies and reads all rows that follow the row after.
+//
+// An action takes several times the memory of its deletion. So the actions of a run are converted at the
+// run's last row, unless a later run may still find out what became of one.
+func (l *Ledger) deletionsByRun(ctx context.Context, runs []runRow, target string, after int64) ([][]*Deletion, error) {
+	last, err := l.LastSeq(ctx)
+	if err != nil {
+		return nil, err
+	}
+	trail := newAuditTrail(target)
+	byRun := make([][]*Deletion, len(runs))
+	isConverted := make([]bool, len(runs))
+	for i, run := range runs {
+		if run.finishSeq > after && run.finishSeq <= last {
+			if err := walkChain(ctx, l.db, after, run.finishSeq, trail.add); err != nil {
+				return nil, err
+			}
+			after = run.finishSeq
+		}
+		if run.finishSeq == 0 || trail.hasOpenActions(run.id) {
+			continue
+		}
+		byRun[i], err = l.takeDeletions(ctx, trail, run)
+		if err != nil {
+			return nil, err
+		}
+		isConverted[i] = true
+	}
+	if err := walkChain(ctx, l.db, after, last, trail.add); err != nil {
+		return nil, err
+	}
+	for i, run := range runs {
+		if isConverted[i] && len(trail.byRun[run.id]) == 0 {
+			continue
+		}
+		deletions, err := l.takeDeletions(ctx, trail, run)
+		if err != nil {
+			return nil, err
+		}
+		byRun[i] = append(byRun[i], deletions...)
+	}
+	return byRun, nil
+}
+
+// takeDeletions returns the deletions of a run, and removes its actions from the trail.
+func (l *Ledger) takeDeletions(ctx context.Context, trail *auditTrail, run runRow) ([]*Deletion, error) {
+	if run.mode != PruneMode && len(trail.byRun[run.id]) == 0 {
+		return nil, nil
+	}
+	decode := decodeTaskNames
+	if run.mode == PruneMode || slices.ContainsFunc(trail.byRun[run.id], (*intendedAction).needsRecord) {
+		decode = decodeRecord
+	}
+	rec, err := l.readRun(ctx, run.id, decode)
+	if err != nil {
+		return nil, err
+	}
+	if trail.target != "" {
+		rec = rec.Only(trail.target)
+	}
+	deletions := trail.deletionsOf(rec)
+	delete(trail.byRun, run.id)
+	return deletions, nil
 }
 
 func (l *Ledger) recordedSince(ctx context.Context, last expiry) (time.Time, error) {
@@ -165,6 +230,11 @@ type intendedAction struct {
 	saved        SavedDocument // by this action or, for a delete-file action, by one that it depends on
 }
 
+// needsRecord reports whether only the record of the run has some facts about what a deleted.
+func (a *intendedAction) needsRecord() bool { return a.Kind == sdk.KindDeleteFile || a.lacksSize() }
+
+func (a *intendedAction) lacksSize() bool { return a.Kind == sdk.KindDelete && a.details.Bytes == 0 }
+
 // segmentKey tells a segment from others of the same name.
 type segmentKey struct {
 	target      string
@@ -179,6 +249,7 @@ type auditTrail struct {
 	open     map[int64]*intendedAction    // by intent ID
 	saves    map[string][]*intendedAction // the save-document actions, by run and target
 	archived map[segmentKey]string        // the names of stores
+	decoded  []sdk.Action                 // of the latest intent; the next one reuses the memory
 }
 
 func newAuditTrail(target string) *auditTrail {
@@ -213,10 +284,12 @@ func (t *auditTrail) add(r row) error {
 }
 
 func (t *auditTrail) addIntent(r row) error {
-	var intent intentBody
+	clear(t.decoded) // otherwise package json would keep the old value of a field that is omitted
+	intent := intentBody{Actions: t.decoded[:0]}
 	if err := json.Unmarshal(r.Body, &intent); err != nil {
 		return err
 	}
+	t.decoded = intent.Actions
 	savesKey := r.Run + " " + r.Target
 	for i, action := range intent.Actions {
 		a := &intendedAction{Action: action, at: r.timestamp(), target: r.Target, task: intent.Task}
@@ -269,24 +342,33 @@ func (t *auditTrail) addOutcomes(r row) error {
 	return nil
 }
 
+func (t *auditTrail) hasOpenActions(run string) bool {
+	return slices.ContainsFunc(t.byRun[run], func(a *intendedAction) bool { return !isFinal(a.state) })
+}
+
 // deletionsOf returns the deletions of a run.
-func (t *auditTrail) deletionsOf(rec record.Record) []Deletion {
+func (t *auditTrail) deletionsOf(rec record.Record) []*Deletion {
 	run := rec.Run
-	var list []Deletion
+	byTarget := map[string][]*intendedAction{}
+	for _, a := range t.byRun[run.ID] {
+		byTarget[a.target] = append(byTarget[a.target], a)
+	}
+	var list []*Deletion
 	for _, task := range rec.Targets {
-		common := Deletion{Target: task.Name, Outcome: sdk.Done, User: run.User, Host: run.Host, Policy: task.Policy, Task: task.Task, Run: run.ID}
+		cause := &DeletionCause{User: run.User, Host: run.Host, Policy: task.Policy, Task: task.Task}
+		common := Deletion{Target: task.Name, Outcome: sdk.Done, DeletionCause: cause, Run: run.ID}
 		if run.Mode == PruneMode {
 			started, _ := time.Parse(time.RFC3339, run.Started) // BeginRun has checked it
 			common.Time = started.UTC()
 			list = append(list, prunedCopies(common, task)...)
 		}
-		completeOldDeletes(t.byRun[run.ID], task)
-		for _, a := range t.byRun[run.ID] {
-			if a.target != task.Name || a.task != task.Policy+"/"+task.Task {
+		completeOldDeletes(byTarget[task.Name], task)
+		for _, a := range byTarget[task.Name] {
+			if a.task != task.Policy+"/"+task.Task {
 				continue
 			}
 			common.Time = a.at.Truncate(time.Second)
-			common.Reason = a.Reason
+			common.setReason(a.Reason)
 			switch a.Kind {
 			case sdk.KindDelete:
 				list = append(list, deletedSegment(common, a)...)
@@ -308,14 +390,14 @@ func knownSize(bytes int64) *int64 {
 	return &bytes
 }
 
-func deletedSegment(d Deletion, a *intendedAction) []Deletion {
+func deletedSegment(d Deletion, a *intendedAction) []*Deletion {
 	if !isFinal(a.state) {
 		d.Outcome = sdk.Unknown
 	} else if a.state != sdk.Done {
 		return nil
 	}
 	if a.state == sdk.Done && a.settledBy != d.Run {
-		d.Reason += "; the run recorded no result, but run " + a.settledBy + " found it gone"
+		d.setReason(d.Reason + "; the run recorded no result, but run " + a.settledBy + " found it gone")
 	}
 	d.Kind = DeletedSegment
 	d.Object = a.Segment.String()
@@ -324,12 +406,12 @@ func deletedSegment(d Deletion, a *intendedAction) []Deletion {
 		d.CopyStore = a.details.Store
 		d.CopyName = a.Segment.String()
 	}
-	return []Deletion{d}
+	return []*Deletion{&d}
 }
 
 // deletedFiles needs the run's final record, which says which files were skipped. An action
 // that failed or was stopped may have deleted any of the others.
-func deletedFiles(d Deletion, a *intendedAction, task record.Target) []Deletion {
+func deletedFiles(d Deletion, a *intendedAction, task record.Target) []*Deletion {
 	files := record.Files(a.Action)
 	i := slices.IndexFunc(task.Actions, func(recorded record.Action) bool { return recorded.ID == a.ID })
 	if i >= 0 {
@@ -341,33 +423,34 @@ func deletedFiles(d Deletion, a *intendedAction, task record.Target) []Deletion 
 	d.Kind = DeletedFile
 	d.CopyStore = a.saved.Store
 	d.CopyName = a.saved.Version
-	var list []Deletion
+	var list []*Deletion
 	for _, f := range files {
 		if f.Skipped == "" {
 			d.Object = mq.JoinPath(a.Directory, f.Name)
-			d.Bytes = &f.Bytes
-			list = append(list, d)
+			d.Bytes = new(f.Bytes)
+			list = append(list, new(d))
 		}
 	}
 	return list
 }
 
-func expiredVersions(d Deletion, saved SavedDocument) []Deletion {
+func expiredVersions(d Deletion, saved SavedDocument) []*Deletion {
 	d.Kind = DeletedCopy
 	d.Store = saved.Store
-	d.Reason = "expired when " + saved.Version + " was saved"
-	var list []Deletion
+	d.setReason("expired when " + saved.Version + " was saved")
+	var list []*Deletion
 	for _, version := range saved.Expired {
 		d.Object = version.Name
 		d.Bytes = knownSize(version.Bytes)
-		list = append(list, d)
+		list = append(list, new(d))
 	}
 	return list
 }
 
-func prunedCopies(common Deletion, task record.Target) []Deletion {
-	var list []Deletion
+func prunedCopies(common Deletion, task record.Target) []*Deletion {
+	var list []*Deletion
 	for _, a := range task.Actions {
+		common.setReason(a.Reason)
 		d := common
 		if a.Outcome == sdk.Unknown || a.Outcome == sdk.Planned { // planned, if the run has not finished
 			d.Outcome = sdk.Unknown
@@ -378,20 +461,19 @@ func prunedCopies(common Deletion, task record.Target) []Deletion {
 		d.Store = a.Store
 		d.Object = a.Object
 		d.Bytes = knownSize(a.Bytes)
-		d.Reason = a.Reason
-		list = append(list, d)
+		list = append(list, new(d))
 	}
 	return list
 }
 
 // linkDeletedCopies sets CopyDeleted in a list that is in the order of the runs.
-func linkDeletedCopies(list []Deletion) {
+func linkDeletedCopies(list []*Deletion) {
 	type copyKey struct{ target, store, name string }
 	deleted := map[copyKey]time.Time{}
-	for i, d := range slices.Backward(list) {
+	for _, d := range slices.Backward(list) {
 		if d.Kind == DeletedCopy && d.Outcome == sdk.Done {
 			deleted[copyKey{d.Target, d.Store, d.Object}] = d.Time
 		}
-		list[i].CopyDeleted = deleted[copyKey{d.Target, d.CopyStore, d.CopyName}]
+		d.CopyDeleted = deleted[copyKey{d.Target, d.CopyStore, d.CopyName}]
 	}
 }

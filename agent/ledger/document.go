@@ -81,5 +81,5 @@ func (l *Ledger) SavedVersions(ctx context.Context, target, name string) ([]Save
 // WasPruned reports whether mqhk has deleted a version. It reads all the history since.
 func (l *Ledger) WasPruned(ctx context.Context, v SavedVersion) (bool, error) {
 	list, err := l.Deletions(ctx, Filter{Target: v.Target, Since: v.At.Truncate(time.Second)}) // a record has whole seconds
-	return slices.ContainsFunc(list.Deletions, func(d Deletion) bool { return d.Store == v.Store && d.Object == v.Version }), err
+	return slices.ContainsFunc(list.Deletions, func(d *Deletion) bool { return d.Store == v.Store && d.Object == v.Version }), err
 }

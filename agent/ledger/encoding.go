@@ -3,6 +3,7 @@ package ledger
 import (
 	"bufio"
 	"bytes"
+	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -50,14 +51,17 @@ func decompress(compressed []byte) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("decompressing: %w", err)
 	}
-	body, err := io.ReadAll(io.LimitReader(r, maxBodyBytes+1))
-	if err != nil {
+	// The last four bytes of gzip have the size. It is not verified yet, so it only saves copying.
+	const maxExpected = 16 << 20
+	expected := min(binary.LittleEndian.Uint32(compressed[len(compressed)-4:]), maxExpected)
+	body := bytes.NewBuffer(make([]byte, 0, expected+bytes.MinRead))
+	if _, err := body.ReadFrom(io.LimitReader(r, maxBodyBytes+1)); err != nil {
 		return nil, fmt.Errorf("decompressing: %w", err)
 	}
-	if len(body) > maxBodyBytes {
+	if body.Len() > maxBodyBytes {
 		return nil, fmt.Errorf("decompressing: more than %d MiB", maxBodyBytes>>20)
 	}
-	return body, nil
+	return body.Bytes(), nil
 }
 
 // storedRecord is the body of the audit log rows with which a run begins and finishes.
@@ -145,16 +149,39 @@ func writeList[T any](w *jsonWriter, key string, list []T, write func(*T)) {
 
 // decodeRecord decodes a record as it was written, and rejects an unknown schema.
 func decodeRecord(compressed []byte) (storedRecord, error) {
+	var rec storedRecord
+	err := decodeRecordInto(compressed, &rec, &rec.Schema)
+	return rec, err
+}
+
+// decodeTaskNames is like [decodeRecord], but has only the names of each target and task. It is much faster.
+func decodeTaskNames(compressed []byte) (storedRecord, error) {
+	var rec struct {
+		storedRecord
+		Targets []struct { // hides the list with the same key
+			Name   string `json:"name"`
+			Policy string `json:"policy"`
+			Task   string `json:"task"`
+		} `json:"targets"`
+	}
+	err := decodeRecordInto(compressed, &rec, &rec.Schema)
+	for _, t := range rec.Targets {
+		rec.Record.Targets = append(rec.Record.Targets, record.Target{Name: t.Name, Policy: t.Policy, Task: t.Task})
+	}
+	return rec.storedRecord, err
+}
+
+// decodeRecordInto decodes into rec, of which schema is a field.
+func decodeRecordInto(compressed []byte, rec any, schema *string) error {
 	body, err := decompress(compressed)
 	if err != nil {
-		return storedRecord{}, fmt.Errorf("reading a record: %w", err)
+		return fmt.Errorf("reading a record: %w", err)
 	}
-	var rec storedRecord
-	if err := json.Unmarshal(body, &rec); err != nil {
-		return storedRecord{}, fmt.Errorf("reading a record: %w", err)
+	if err := json.Unmarshal(body, rec); err != nil {
+		return fmt.Errorf("reading a record: %w", err)
 	}
-	if rec.Schema != record.Schema {
-		return storedRecord{}, fmt.Errorf("reading a record: its schema is %q, not %q", rec.Schema, record.Schema)
+	if *schema != record.Schema {
+		return fmt.Errorf("reading a record: its schema is %q, not %q", *schema, record.Schema)
 	}
-	return rec, nil
+	return nil
 }

@@ -166,6 +166,10 @@ func (l *Ledger) MayHaveRun(ctx context.Context, id string, at time.Time) (bool,
 // Run returns the record of a run, or ErrNoRun. For an unfinished run it returns the
 // record passed to [Ledger.BeginRun].
 func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
+	return l.readRun(ctx, id, decodeRecord)
+}
+
+func (l *Ledger) readRun(ctx context.Context, id string, decode func([]byte) (storedRecord, error)) (record.Record, error) {
 	var body []byte
 	// The record is in the run's last audit log row: the finish row if there is
 	// one, otherwise the begin row.
@@ -176,7 +180,7 @@ func (l *Ledger) Run(ctx context.Context, id string) (record.Record, error) {
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, sqlite.Classify(err))
 	}
-	stored, err := decodeRecord(body)
+	stored, err := decode(body)
 	if err != nil {
 		return record.Record{}, fmt.Errorf("reading run %s: %w", id, err)
 	}

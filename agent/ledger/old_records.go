@@ -199,10 +199,7 @@ func completeOldSave(a *intendedAction, o outcome) {
 
 // completeOldDeletes takes the sizes that the intents of 0.1.0 lack from the record of their task.
 func completeOldDeletes(actions []*intendedAction, task record.Target) {
-	lacksSize := func(a *intendedAction) bool {
-		return a.Kind == sdk.KindDelete && a.details.Bytes == 0 && a.target == task.Name
-	}
-	if !slices.ContainsFunc(actions, lacksSize) {
+	if !slices.ContainsFunc(actions, (*intendedAction).lacksSize) {
 		return
 	}
 	sizes := make(map[recovery.SegmentID]int64, len(task.Segments))
@@ -210,7 +207,7 @@ func completeOldDeletes(actions []*intendedAction, task record.Target) {
 		sizes[recovery.SegmentID{QueueManager: s.QueueManager, Library: s.Library, Name: s.Name}] = s.Bytes
 	}
 	for _, a := range actions {
-		if lacksSize(a) {
+		if a.lacksSize() {
 			a.details.Bytes = sizes[a.Segment]
 		}
 	}

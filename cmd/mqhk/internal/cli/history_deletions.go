@@ -9,13 +9,13 @@ import (
 	"strconv"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/spf13/cobra"
 
 	"github.com/mqhk/mqhk/agent/ledger"
 	"github.com/mqhk/mqhk/cmd/mqhk/internal/cli/cliutil"
 	"github.com/mqhk/mqhk/internal/humanize"
-	"github.com/mqhk/mqhk/internal/lazyregexp"
 	"github.com/mqhk/mqhk/internal/plaintext"
 	"github.com/mqhk/mqhk/internal/repeat"
 	"github.com/mqhk/mqhk/plugins/sdk"
@@ -71,13 +71,13 @@ removes itself (LogManagement=Automatic or Archive) are not in it.`,
 	return cmd
 }
 
-func writeDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
+func writeDeletions(out *cliutil.Text, deletions []*ledger.Deletion) {
 	if len(deletions) == 0 {
 		out.Printf("No matching deletions.\n")
 		return
 	}
 	type taskRun struct{ run, target, policy, task string }
-	for _, group := range repeat.Group(deletions, func(d ledger.Deletion) taskRun { return taskRun{d.Run, d.Target, d.Policy, d.Task} }) {
+	for _, group := range repeat.Group(deletions, func(d *ledger.Deletion) taskRun { return taskRun{d.Run, d.Target, d.Policy, d.Task} }) {
 		writeTaskDeletions(out, group)
 	}
 	var deleted, total int64
@@ -100,7 +100,7 @@ func writeDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
 }
 
 // writeTaskDeletions writes what one task has deleted on one target in one run.
-func writeTaskDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
+func writeTaskDeletions(out *cliutil.Text, deletions []*ledger.Deletion) {
 	first := deletions[0]
 	var heading cliutil.Table
 	heading.Row(formatTime(first.Time, time.UTC), first.Target, first.Policy+"/"+first.Task, "by "+cmp.Or(first.User, "?")+"@"+first.Host, "run "+first.Run)
@@ -108,7 +108,7 @@ func writeTaskDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
 
 	table := cliutil.Table{Indent: "  "}
 	table.Row("OBJECTS", "COUNT", "SIZE", "OUTCOME", "COPY")
-	for _, alike := range repeat.Group(deletions, func(d ledger.Deletion) string { return d.Reason }) {
+	for _, alike := range repeat.Group(deletions, func(d *ledger.Deletion) string { return d.Reason }) {
 		for _, group := range deletionRanges(alike) {
 			d := group[0]
 			objects := d.Object
@@ -127,16 +127,16 @@ func writeTaskDeletions(out *cliutil.Text, deletions []ledger.Deletion) {
 }
 
 // deletionRanges returns ranges without gaps, so that each names exactly what was deleted.
-func deletionRanges(deletions []ledger.Deletion) [][]ledger.Deletion {
+func deletionRanges(deletions []*ledger.Deletion) [][]*ledger.Deletion {
 	// On z/OS, the deletes of the two copies of a log and of its BSDS alternate.
-	series := repeat.Group(deletions, func(d ledger.Deletion) string { return strings.TrimRight(d.Object, "0123456789") })
-	return repeat.Split(slices.Concat(series...), func(previous, d ledger.Deletion) bool {
+	series := repeat.Group(deletions, func(d *ledger.Deletion) string { return strings.TrimRight(d.Object, "0123456789") })
+	return repeat.Split(slices.Concat(series...), func(previous, d *ledger.Deletion) bool {
 		isAlike := d.Store == previous.Store && d.Outcome == previous.Outcome && formatCopyOf(d) == formatCopyOf(previous)
 		return isAlike && repeat.Follows(previous.Object, d.Object)
 	})
 }
 
-func formatDeletedSize(deletions []ledger.Deletion) string {
+func formatDeletedSize(deletions []*ledger.Deletion) string {
 	var total int64
 	for _, d := range deletions {
 		if d.Bytes == nil {
@@ -147,7 +147,7 @@ func formatDeletedSize(deletions []ledger.Deletion) string {
 	return humanize.Bytes(total)
 }
 
-func formatCopyOf(d ledger.Deletion) string {
+func formatCopyOf(d *ledger.Deletion) string {
 	text := cmp.Or(d.CopyStore, "-")
 	if d.Kind == ledger.DeletedFile && d.CopyStore != "" {
 		text += ": " + d.CopyName
@@ -158,11 +158,12 @@ func formatCopyOf(d ledger.Deletion) string {
 	return text
 }
 
-func writeDeletionsCSV(w io.Writer, deletions []ledger.Deletion) error {
-	rows := [][]string{{
+func writeDeletionsCSV(w io.Writer, deletions []*ledger.Deletion) error {
+	out := csv.NewWriter(w)
+	_ = out.Write([]string{ // Error reports a failure
 		"time", "target", "kind", "object", "store", "bytes", "outcome", "user", "host",
 		"policy", "task", "reason", "copy_store", "copy_name", "copy_deleted", "run",
-	}}
+	})
 	for _, d := range deletions {
 		var bytes, copyDeleted string
 		if d.Bytes != nil {
@@ -178,20 +179,31 @@ func writeDeletionsCSV(w io.Writer, deletions []ledger.Deletion) error {
 		for i, cell := range cells {
 			cells[i] = guardCell(cell)
 		}
-		rows = append(rows, cells)
+		_ = out.Write(cells)
 	}
-	if err := csv.NewWriter(w).WriteAll(rows); err != nil {
+	out.Flush()
+	if err := out.Error(); err != nil {
 		return cliutil.Failed(fmt.Errorf("writing the result: %w", err))
 	}
 	return nil
 }
 
-// formulaStart also matches after a semicolon, where spreadsheets in many locales begin a new cell.
-var formulaStart = lazyregexp.New(`(^|;)([\s"]*[-=+@\x{FF0D}\x{FF1D}\x{FF0B}\x{FF20}])`)
+// formulaSigns begin a formula. The last four are the full-width forms of the first.
+const formulaSigns = "-=+@\uFF0D\uFF1D\uFF0B\uFF20"
+
+var lineEscapes = strings.NewReplacer("\n", `\n`, "\t", `\t`)
 
 // guardCell keeps a spreadsheet from evaluating text as a formula (OWASP, "CSV Injection").
 // Any user of a target can choose the name of a diagnostic file.
 func guardCell(text string) string {
-	oneLine := strings.NewReplacer("\n", `\n`, "\t", `\t`).Replace(text)
-	return formulaStart.ReplaceAllString(plaintext.EscapeLines(oneLine), "$1'$2")
+	oneLine := plaintext.EscapeLines(lineEscapes.Replace(text)) // its only white space is the blank
+	// In many locales, spreadsheets begin a new cell after a semicolon.
+	parts := strings.Split(oneLine, ";")
+	for i, part := range parts {
+		first, _ := utf8.DecodeRuneInString(strings.TrimLeft(part, ` "`))
+		if strings.ContainsRune(formulaSigns, first) {
+			parts[i] = "'" + part
+		}
+	}
+	return strings.Join(parts, ";")
 }

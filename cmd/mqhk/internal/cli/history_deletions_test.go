@@ -14,8 +14,9 @@ func TestCSVHasNoFormula(t *testing.T) {
 		for _, sign := range "=+-@\uFF1D" {
 			text := before + string(sign) + "cmd|calc"
 			var out strings.Builder
-			d := ledger.Deletion{Target: text, Object: text, Store: text, User: text, Host: text, Policy: text, Task: text, Reason: text, CopyName: text}
-			if err := writeDeletionsCSV(&out, []ledger.Deletion{d}); err != nil {
+			cause := &ledger.DeletionCause{User: text, Host: text, Policy: text, Task: text, Reason: text}
+			d := ledger.Deletion{Target: text, Object: text, Store: text, DeletionCause: cause, CopyName: text}
+			if err := writeDeletionsCSV(&out, []*ledger.Deletion{&d}); err != nil {
 				t.Fatal(err)
 			}
 			if rows, err := csv.NewReader(strings.NewReader(out.String())).ReadAll(); err != nil || len(rows) != 2 {
