@@ -1,6 +1,7 @@
 package run
 
 import (
+	"context"
 	"errors"
 	"io"
 	"maps"
@@ -211,6 +212,35 @@ func TestCorruptExtentCopyIsNotRestored(t *testing.T) {
 			t.Errorf("%s: problem %v", e.Manifest.Segment, e.Problem)
 		}
 	}
+}
+
+func TestFailedRestoreNamesStoreOnce(t *testing.T) {
+	for name, spoil := range map[string]func(*extentFixture){
+		"while opening": func(f *extentFixture) { f.must(os.Remove(f.copyPath(114))) },
+		"while reading": func(f *extentFixture) { f.corruptExtentCopy(114) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			fixture := newExtentFixture(t, managerWithOlderMediaPoint())
+			fixture.apply("fast-startup")
+			fixture.store = spoiledStore{fixture.store.(store.Catalog), func() { spoil(fixture) }}
+			results, err := fixture.restoreFor(connect.Apply, anyRecovery, mq.ExtentName(114))
+			fixture.must(err)
+			if len(results) != 1 || results[0].State != sdk.Failed || strings.Count(results[0].Evidence, "store vault:") != 1 {
+				t.Errorf("got %+v", results)
+			}
+		})
+	}
+}
+
+// spoiledStore calls spoil between the listing of a copy and its opening.
+type spoiledStore struct {
+	store.Catalog
+	spoil func()
+}
+
+func (s spoiledStore) Open(ctx context.Context, c recovery.Copy) (io.ReadCloser, error) {
+	s.spoil()
+	return s.Catalog.Open(ctx, c)
 }
 
 // A restore writes to the log directory only if the queue manager is running on this host

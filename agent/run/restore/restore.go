@@ -662,7 +662,7 @@ func (r *restorer) fromAnyStore(seg storedSegment, restore func(recovery.Copy, *
 		if err == nil {
 			return c, sdk.Done, "from store " + c.Store + ", SHA-256 " + c.SHA256
 		}
-		problems = append(problems, fmt.Errorf("store %s: %w", c.Store, err))
+		problems = append(problems, err)
 		if !damaged && !errors.Is(err, connect.ErrNoLibrary) {
 			break
 		}
@@ -687,16 +687,19 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 }
 
 // readCopy passes the content of a copy to write. The content ends with an error unless it is intact. If
-// anything fails, damaged reports whether the cause was a damaged or unreadable copy.
+// anything fails, damaged reports whether the cause was a damaged or unreadable copy, and the error names the store.
 func (r *restorer) readCopy(ctx context.Context, c recovery.Copy, item *progress.Item, write func(io.Reader) error) (damaged bool, err error) {
 	backend := r.Backends[c.Store]
 	content, err := r.open(ctx, c)
 	if err != nil {
-		return true, err
+		return true, err // the store has added its name
 	}
 	reader := &errorRecordingReader{Reader: item.Reader(content)}
 	err = write(reader)
 	err = errors.Join(err, content.Close())
+	if err != nil {
+		err = fmt.Errorf("store %s: %w", c.Store, err)
+	}
 	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {
 		// Verify marks the copy as damaged in its store.
