@@ -47,7 +47,7 @@ type LibraryFinder interface {
 type Gate struct {
 	mode    Mode
 	dialers map[string]Dialer
-	probes  ProbeCache
+	cache   Cache
 }
 
 // NewGate returns a gate for the given dialers, which are keyed by target name.
@@ -55,14 +55,14 @@ func NewGate(mode Mode, dialers map[string]Dialer) Gate {
 	return Gate{mode: mode, dialers: dialers}
 }
 
-// WithProbeCache returns a gate whose readers use the cache.
-func (g Gate) WithProbeCache(cache ProbeCache) Gate { return Gate{g.mode, g.dialers, cache} }
+// WithCache returns a gate whose readers use the cache.
+func (g Gate) WithCache(cache Cache) Gate { return Gate{g.mode, g.dialers, cache} }
 
 // Mode returns the mode of the run.
 func (g Gate) Mode() Mode { return g.mode }
 
 // ReadOnly returns a gate for the same targets that opens no writer.
-func (g Gate) ReadOnly() Gate { return Gate{Plan, g.dialers, g.probes} }
+func (g Gate) ReadOnly() Gate { return Gate{Plan, g.dialers, g.cache} }
 
 // LocalLogPath maps the log path that a target reports to a path on this machine.
 // It returns "" if the log is not local, as with a container or a transcript.
@@ -103,7 +103,7 @@ func (g Gate) Reader(ctx context.Context, target mq.Target) (Reader, error) {
 	if err != nil {
 		return nil, fmt.Errorf("target %s: connecting: %w", target, err)
 	}
-	return g.probes.wrap(reader, target.Name), nil
+	return g.cache.wrap(reader, target.Name), nil
 }
 
 // Writer opens a target for changes. Outside apply mode it returns [ErrDryRun]

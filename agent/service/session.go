@@ -252,7 +252,7 @@ func (s *Session) gateWith(mode connect.Mode, state run.AgentState, sameLogs *op
 	if err != nil || state.Ledger == nil { // opening the ledger has checked who can change the directory
 		return gate
 	}
-	return gate.WithProbeCache(connect.ProbeCache{StateDir: dir, IsReadOnly: state.Ledger.IsReadOnly(), Log: s.Log})
+	return gate.WithCache(connect.Cache{StateDir: dir, IsReadOnly: state.Ledger.IsReadOnly(), Log: s.Log})
 }
 
 // queryTimeout limits the queries outside a run, such as those for a hold or note.

@@ -13,17 +13,13 @@ import (
 const exitNoTool = 66
 
 // checksumScript prints the description of the file $2, its SHA-256, and the description again. If $3
-// is not empty, it reads at low priority. Linux and BusyBox have sha256sum, and AIX has the other two.
-const checksumScript = changeDir + describeFunc + `long=1 low=
+// is not empty, it reads at low priority.
+const checksumScript = changeDir + describeFunc + sha256Func + `long=1 low=
 test -f "$2" && test ! -h "$2" || exit 62
 test -n "$3" && nice -n 19 true 2>/dev/null && low="nice -n 19"
 test -n "$3" && ionice -c 3 true 2>/dev/null && low="$low ionice -c 3"
 describe "./$2" || exit 62
-if command -v sha256sum >/dev/null; then $low sha256sum
-elif command -v openssl >/dev/null; then $low openssl dgst -sha256
-elif perl -MDigest::SHA -e 1 2>/dev/null; then $low perl -MDigest::SHA -e 'print Digest::SHA->new(256)->addfile(*STDIN)->hexdigest, "\n"'
-else exit 66
-fi < "$2" || exit 1
+sha256 < "$2" || exit 1
 describe "./$2" || exit 62`
 
 var (

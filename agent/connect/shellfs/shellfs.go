@@ -54,14 +54,9 @@ func (f fileSystem) output(ctx context.Context, script, path string, args ...str
 	return result.Stdout, nil
 }
 
-// catScript prints the file $1 only if it is a regular file. ls may misprint the target of a
-// link, so the result is compared with the file. If the file has more than $2 bytes, it prints only
-// about the last $3, after a line that begins with $4.
-const catScript = requireFunc + `show() {
-	test -n "$2" && size=$(wc -c < "$1") && test $size -gt "$2" || exec cat < "$1"
-	blocks=$(((size-$3)/1048576)); echo "$4$((blocks*1048576))"; exec dd bs=1048576 skip=$blocks < "$1"
-}
-test -h "$1" || require "$1"
+// showScript calls the function "show" only if $1 is a regular file. ls may misprint the target of a
+// link, so the result is compared with the file.
+const showScript = `test -h "$1" || require "$1"
 test -f "$1" || { echo "$1: not a regular file" >&2; exit 1; }
 real=$1 n=0
 while test -h "$real" && test $n -lt 40; do
@@ -71,11 +66,52 @@ done
 case ${real##*/} in "${1##*/}"*) test $n = 0 || { test ! -h "$real" && test "$real" -ef "$1"; } && show "$@";; esac
 echo "$1 is a symbolic link to a file of another name" >&2; exit 1`
 
+const catScript = requireFunc + `show() { exec cat < "$1"; }
+` + showScript
+
+// maxWholeErrorLog leaves room in [connect.MaxOutput] for the first line of errorLogScript.
+const maxWholeErrorLog = connect.MaxOutput - len("0\n")
+
+// errorLogScript counts in blocks of [connect.PartBlock]. If the file $1 has more than $2 bytes, it omits
+// all but about the last $3. Its first line is the number of omitted blocks. If the $5 blocks from block $4
+// have the SHA-256 $6, it adds "known" to that line, and prints only what follows them. It opens the file once for
+// both steps, because MQ may rotate it at any time.
+const errorLogScript = requireFunc + sha256Func + `show() {
+	size=$(wc -c < "$1") || exit 1
+	omitted=0 low=
+	test $size -gt "$2" && omitted=$(((size-$3)/1048576*256))
+	test "$4" -le $omitted && test $omitted -lt $(($4+$5)) && {
+		case $(exec 2>/dev/null; dd bs=4096 skip="$4" count="$5" | sha256) in *"$6"*) echo $omitted known; exec cat;; esac
+	} < "$1"
+	echo $omitted
+	test $omitted = 0 && exec cat < "$1"
+	exec dd bs=1048576 skip=$((omitted/256)) < "$1"
+}
+` + showScript
+
 func (f fileSystem) ReadFile(ctx context.Context, path string) ([]byte, error) {
-	if mq.IsErrorLog(path) {
-		return f.output(ctx, catScript, path, strconv.Itoa(connect.MaxOutput), strconv.Itoa(connect.ErrorLogEnd), mq.OmittedLabel)
+	if !mq.IsErrorLog(path) {
+		return f.output(ctx, catScript, path)
 	}
-	return f.output(ctx, catScript, path)
+	return connect.ReadErrorLog(ctx, func(known connect.FilePart) (connect.ErrorLogReply, error) {
+		return f.readErrorLog(ctx, path, known)
+	})
+}
+
+func (f fileSystem) readErrorLog(ctx context.Context, path string, known connect.FilePart) (connect.ErrorLogReply, error) {
+	blocks := func(bytes int64) string { return strconv.FormatInt(bytes/connect.PartBlock, 10) }
+	output, err := f.output(ctx, errorLogScript, path, strconv.Itoa(maxWholeErrorLog), strconv.Itoa(connect.ErrorLogEnd),
+		blocks(known.Offset), blocks(known.Length), known.SHA256)
+	if err != nil {
+		return connect.ErrorLogReply{}, err
+	}
+	line, rest, hasLine := bytes.Cut(output, []byte("\n"))
+	number, hasPart := bytes.CutSuffix(line, []byte(" known"))
+	omitted, err := strconv.ParseUint(string(number), 10, 48)
+	if err != nil || !hasLine || hasPart && known.Length == 0 {
+		return connect.ErrorLogReply{}, fmt.Errorf("unexpected output from reading %s: %.200q", path, line)
+	}
+	return connect.ErrorLogReply{Omitted: int64(omitted) * connect.PartBlock, HasPart: hasPart, Rest: rest}, nil
 }
 
 // writeScript durably replaces the file $1, an absolute path, with standard input. It checks

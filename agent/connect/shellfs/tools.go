@@ -69,6 +69,17 @@ exit $code`
 }
 `
 
+	// sha256Func defines "sha256", which prints a line with the SHA-256 of its input, or exits with exitNoTool.
+	// $low is the prefix for a low priority, or empty. Linux and BusyBox have sha256sum, and AIX has the other two.
+	sha256Func = `sha256() {
+	if command -v sha256sum >/dev/null; then $low sha256sum
+	elif command -v openssl >/dev/null; then $low openssl dgst -sha256
+	elif perl -MDigest::SHA -e 1 2>/dev/null; then $low perl -MDigest::SHA -e 'print Digest::SHA->new(256)->addfile(*STDIN)->hexdigest, "\n"'
+	else exit 66
+	fi
+}
+`
+
 	// firstBytesFunc defines "first_bytes COUNT FILE FILE...", which precedes each file with
 	// "\n==> FILE <==\n". POSIX has had head -c only since 2024.
 	firstBytesFunc = `if head -c 1 /dev/null >/dev/null 2>&1

@@ -20,16 +20,18 @@ import (
 	"github.com/mqhk/mqhk/internal/fsys"
 )
 
-// ProbeCache remembers the probes of FDC files, so that each version of a file is read once. It
-// has a file for each target and directory, with the lines of [observe.HeadsProbes] responses.
-// Such a file may be deleted at any time, and is ignored if its checksum is wrong.
-type ProbeCache struct {
+// Cache keeps in the state directory what would be slow to read from a target again. Its files may
+// be deleted at any time, and are ignored if their checksum is wrong.
+//
+// It has the probes of FDC files, so that each version of a file is read once: a file for each target and
+// directory has the lines of [observe.HeadsProbes] responses. It also has error logs; see [ReadErrorLog].
+type Cache struct {
 	StateDir   string
 	IsReadOnly bool
 	Log        *slog.Logger
 }
 
-const probeCacheDir = "cache"
+const cacheDir = "cache"
 
 // probeLines holds the lines of responses by their first word, the version of a file.
 type probeLines map[string]string
@@ -41,7 +43,7 @@ func (p probeLines) add(body []byte) {
 	}
 }
 
-func (c ProbeCache) read(name string) ([]byte, error) {
+func (c Cache) read(name string) ([]byte, error) {
 	f, err := os.Open(filepath.Join(c.StateDir, name))
 	if err != nil {
 		return nil, err
@@ -58,7 +60,7 @@ func (c ProbeCache) read(name string) ([]byte, error) {
 	return body, err
 }
 
-func (c ProbeCache) write(name string, lines probeLines) error {
+func (c Cache) write(name string, lines probeLines) error {
 	var content bytes.Buffer
 	compressor := gzip.NewWriter(&content)
 	for _, line := range lines {
@@ -67,20 +69,24 @@ func (c ProbeCache) write(name string, lines probeLines) error {
 	if err := compressor.Close(); err != nil {
 		return err
 	}
+	return c.replace(name, content.Bytes())
+}
+
+func (c Cache) replace(name string, content []byte) error {
 	dir := fsys.Dir(c.StateDir)
-	if err := dir.MkdirAll(probeCacheDir); err != nil {
+	if err := dir.MkdirAll(cacheDir); err != nil {
 		return err
 	}
-	if err := fsys.ReplaceNoSync(dir, name, content.Bytes()); err != nil {
+	if err := fsys.ReplaceNoSync(dir, name, content); err != nil {
 		return errors.Join(err, dir.Remove(name+fsys.TempSuffix))
 	}
 	return nil
 }
 
-// cachingReader asks the target only for the probes that the cache lacks.
+// cachingReader asks the target only for what the cache lacks.
 type cachingReader struct {
 	Reader
-	cache  ProbeCache
+	cache  Cache
 	target string
 
 	mu sync.Mutex
@@ -89,7 +95,7 @@ type cachingReader struct {
 	stored, used map[string]probeLines
 }
 
-func (c ProbeCache) wrap(source Reader, target string) Reader {
+func (c Cache) wrap(source Reader, target string) Reader {
 	if c.StateDir == "" {
 		return source
 	}
@@ -97,11 +103,14 @@ func (c ProbeCache) wrap(source Reader, target string) Reader {
 }
 
 func (r *cachingReader) Query(ctx context.Context, q mq.Query) (mq.Response, error) {
+	if q.Language == mq.File {
+		return r.Reader.Query(r.cache.withErrorLog(ctx, r.target, q.Text), q)
+	}
 	dir, versions, isForProbes := strings.Cut(q.Text, observe.HeadsProbes)
 	if q.Language != mq.Heads || !isForProbes {
 		return r.Reader.Query(ctx, q)
 	}
-	name := fmt.Sprintf("%s/probes-%.12x.gz", probeCacheDir, sha256.Sum256([]byte(r.target+"\n"+dir)))
+	name := fmt.Sprintf("%s/probes-%.12x.gz", cacheDir, sha256.Sum256([]byte(r.target+"\n"+dir)))
 	known, missing := r.lookUp(name, strings.Fields(versions))
 	if len(missing) == 0 {
 		return mq.Response{Body: known}, nil
