@@ -24,8 +24,9 @@ var sizeClasses = [...]struct{ bytes, readers int }{
 }
 
 const (
-	// maxReaderBytes has room for MQ's three error logs of 32 MiB.
-	maxReaderBytes = 112 << 20
+	// maxReaderBytes has room for the status, the settings and the dumps of 50,000 queues, beside an
+	// error log of 32 MiB. All tasks of a target share one reader.
+	maxReaderBytes = 288 << 20
 	// memberBytes has room for the archive logs in a full BSDS, and their catalog entries.
 	memberBytes = 20 << 20
 	// maxTimeouts is the number of consecutive timeouts after which a reader sends no more

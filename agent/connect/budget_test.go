@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"math/rand/v2"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -16,6 +17,7 @@ import (
 	"github.com/mqhk/mqhk/agent/connect"
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/queries"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
@@ -65,6 +67,44 @@ func TestOutputThatParsersAmplifyIsRefused(t *testing.T) {
 	}
 }
 
+// The manual promises room for 50,000 queues. A plan reads all these responses through one reader.
+func TestFiftyThousandQueuesFit(t *testing.T) {
+	testrun.Integration(t)
+	const queues = 50_000
+	columns := func(attributes string) (text string) {
+		for pair := range slices.Chunk(strings.Split(attributes, "|"), 2) {
+			text += fmt.Sprintf("   %-40s%s\n", pair[0], strings.Join(pair[1:], ""))
+		}
+		return text
+	}
+	const status = "AMQ8450I: Display queue status details.\n"
+	const name = "QUEUE(APP.ORDERS.000001)|"
+	responses := []struct {
+		query mq.Query
+		piece string
+		count int
+	}{
+		{mq.Query{Language: mq.MQSC, Text: queries.QueueStatus}, status + columns(name+"TYPE(QUEUE)|CURDEPTH(0)|CURFSIZE(1)|CURMAXFS(2088960)|IPPROCS(0)|"+
+			"LGETDATE( )|LGETTIME( )|LPUTDATE( )|LPUTTIME( )|MEDIALOG(S0000000.LOG)|MONQ(OFF)|MSGAGE( )|OPPROCS(0)|QTIME( , )|UNCOM(NO)"), queues},
+		{mq.Query{Language: mq.MQSC, Text: queries.MediaLogs}, status + columns(name+"TYPE(QUEUE)|CURDEPTH(0)|MEDIALOG(S0000000.LOG)"), queues},
+		{mq.Query{Language: mq.MQSC, Text: queries.QueueImages}, "AMQ8409I: Display Queue details.\n" +
+			columns(name+"TYPE(QLOCAL)|IMGRCOVQ(QMGR)|MAXMSGL(4194304)|USAGE(NORMAL)"), queues},
+		{mq.Query{Language: mq.CTL, Text: "dmpmqcfg -m QM1 -a"}, strings.Repeat("   ATTRIBUTE(DEFAULT) +\n", 52), queues},
+		{mq.Query{Language: mq.CTL, Text: "dmpmqcfg -m QM1 -o setmqaut"}, "setmqaut -m QM1 -n \"APP.ORDERS.000001\" -t queue -g \"mqm\" +get +put\n", queues},
+		{mq.Query{Language: mq.File, Text: "/errors/AMQERR01.LOG"}, "\n", connect.ErrorLogEnd},
+	}
+	var output string
+	reader := openLimited(t, new(connect.Budget), func(ctx context.Context) ([]byte, error) {
+		return connect.ReadAll(ctx, strings.NewReader(output))
+	})
+	for _, r := range responses {
+		output = strings.Repeat(r.piece, r.count)
+		if _, err := reader.Query(t.Context(), r.query); err != nil {
+			t.Errorf("%s: %v", r.query, err)
+		}
+	}
+}
+
 // All readers get their responses, within the budget, and the small ones without waiting.
 func TestBudgetIsShared(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
@@ -102,9 +142,9 @@ func TestOnlyRetainedResponsesUseTheBudget(t *testing.T) {
 		if _, err := openLimited(t, &budget, printing("\n", 1<<30)).Query(t.Context(), display); err == nil {
 			t.Fatal("a flood was accepted")
 		}
-		reader := openLimited(t, &budget, printing("\n", 50*linesPerMiB))
-		for _, page := range []string{"1", "1", "1", "2", "3"} {
-			if _, err := reader.Query(t.Context(), mq.Query{Text: page}); (err != nil) != (page == "3") {
+		reader := openLimited(t, &budget, printing("\n", 90*linesPerMiB))
+		for _, page := range []string{"1", "1", "1", "2", "3", "4"} {
+			if _, err := reader.Query(t.Context(), mq.Query{Text: page}); (err != nil) != (page == "4") {
 				t.Errorf("page %s: %v", page, err)
 			}
 		}
@@ -210,14 +250,14 @@ func TestClaimOutlivesItsReader(t *testing.T) {
 }
 
 func TestRetainedBatchesUseTheBudget(t *testing.T) {
-	const batchBytes = 30 << 20
+	const batchBytes = 60 << 20
 	reader := openLimited(t, new(connect.Budget), func(ctx context.Context) ([]byte, error) {
 		_, err := connect.NewOutput(ctx, func(error) {}).Write(make([]byte, batchBytes))
 		connect.Retain(ctx, batchBytes)
 		return nil, err
 	})
-	for n := 1; n <= 4; n++ {
-		if _, err := reader.Query(t.Context(), mq.Query{Language: mq.File}); (err != nil) != (n == 4) {
+	for n := 1; n <= 5; n++ {
+		if _, err := reader.Query(t.Context(), mq.Query{Language: mq.File}); (err != nil) != (n == 5) {
 			t.Errorf("batch %d: %v", n, err)
 		}
 	}

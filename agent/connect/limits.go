@@ -57,7 +57,8 @@ var (
 	// something cannot be repeated when the [Budget] has room.
 	commandLimits = limits{bytes: 2 << 20, items: 100_000}
 	listLimits    = limits{bytes: 8 << 20}
-	textLimits    = limits{bytes: MaxOutput / 2, items: 1_500_000}
+	// textLimits have room for the status of 50,000 queues, which has about 32 items for each.
+	textLimits = limits{bytes: MaxOutput / 2, items: 2_000_000}
 	// statusLimits fit in the smallest size class, so that a watch does not wait for memory.
 	statusLimits = limits{bytes: 256 << 10, items: 10_000}
 	// batchLimits have room for the status and the settings of about 15,000 queues.
