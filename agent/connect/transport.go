@@ -144,6 +144,10 @@ type Host struct {
 	// which must only read, into one. They return errors there. The same calls on Files and Exec
 	// then get their results, if they follow at once.
 	ReadAhead func(ctx context.Context, calls func(FileSystem, Executor))
+	// Repeat is nil unless each call is slow. It runs calls, which must only read, and must use the context
+	// that it is given. The commands that calls ran the last time are first run again in one joined call, within
+	// timeout and in the same order, and calls gets these new results. Any other command is sent alone.
+	Repeat func(ctx context.Context, timeout time.Duration, calls func(context.Context) error) error
 }
 
 // DefaultTimeout limits a query on a [Host] that sets no timeout.

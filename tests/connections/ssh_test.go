@@ -90,7 +90,7 @@ func testMultiplatformsOverSSH(t *testing.T, kind string) {
 	// In a command line, the program follows the time limit. A script is known by its main command.
 	const readingScript = `(?:command -v busctl .*; echo "\$\(date |printf .* "\$MQ_OVERRIDE_DATA_PATH"|require\(\) .*(?:exec df |exec cat <|find \. |ls -di )|if head -c |long=.*none=/dev/null/)`
 	readOnly := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' '(?:(?:id|dspmq|dspmqaut|dspmqver|dspmqinf|dspmqtrn|dmpmqcfg|runmqsc)'|sh' '-c' '` + readingScript + `)`)
-	joiner := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' 'sh' '-c' '"\$\{1\}" .*; echo \w+\$\?' '' 'sh' 'sh' '-c' '`)
+	joiner := regexp.MustCompile(`'sh' '[0-9]+\.[0-9]{3}' 'sh' '-c' '"\$\{1\}" .*; echo \w+\$\?; echo \w+ >&2' '' 'sh' 'sh' '-c' '`)
 	readOnlyPart := regexp.MustCompile(`^` + readingScript)
 	changes := regexp.MustCompile(`\b(?:rm|mv|ln|chmod|chown) [^']*"(?:\./)?\$|cat >`)
 	for _, command := range server.Commands() {

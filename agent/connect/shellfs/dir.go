@@ -57,13 +57,16 @@ test -f "$2" && test -s "$2" && test ! -h "$2" || { printf '%s\n' "$2 is empty o
 case $before in *.000000000/*) case $(ls -ldn -- "$2") in *" $(date +%H:%M) "*) sleep 1;; esac;; esac
 printf '%s\n' "$before" && cat < "$2" && describe "./$2"`
 
-	// discardScript deletes the temporary file of a restore, if it exists.
-	discardScript = changeDir + `test ! -e "$2" && exit 0; test -f "$2" && exec rm -f -- "$2"; exit 62`
+	// discardFunc defines "discard NAME", which deletes the temporary file of a restore, if it exists.
+	discardFunc = `discard() { test ! -e "$1" || { test -f "$1" || exit 62; rm -f -- "$1" || exit 1; }; }
+`
+	discardScript = changeDir + discardFunc + `discard "$2"`
 
 	// restoreScript reads the content from standard input. $3 is the temporary name, $4
 	// an existing extent whose owner and mode are copied, and $5 the size that both files
 	// must have. The file is flushed again under its name, because AIX cannot flush a directory.
-	restoreScript = changeDir + flushFunc + `test -e "$2" && exit 63
+	restoreScript = changeDir + flushFunc + discardFunc + `discard "$3"
+test -e "$2" && exit 63
 attributes() { line=$(ls -ldn -- "$1") || exit 1; set -- $line; mode=$1 owner=$3:$4 size=$5; }
 set -Cf; umask 077; attributes "$4"
 case $mode/$size in -*/"$5") ;; *) echo "the copy does not match the extent size of $4" >&2; exit 62;; esac
@@ -190,11 +193,9 @@ func (d *logDir) Discard(ctx context.Context, name string) error {
 }
 
 func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, content io.Reader) error {
-	if err := d.Discard(ctx, name); err != nil {
-		return err
-	}
 	// Read one byte too many, so that the script also detects content that is too long.
 	reader := &holdbackReader{source: io.LimitReader(content, size+1)}
+	ctx = context.WithValue(ctx, ignoresOutputKey{}, true)
 	_, err := d.runScript(ctx, restoreScript, reader, name, connect.TempName(name), sibling, strconv.FormatInt(size, 10))
 	if err != nil {
 		err = errors.Join(reader.sourceErr(), err, d.Discard(context.WithoutCancel(ctx), name))

@@ -63,6 +63,11 @@ func DetachDaemon(argv []string) []string {
 	return append([]string{"sh", "-c", daemonScript, "sh"}, argv...)
 }
 
+type ignoresOutputKey struct{}
+
+// IgnoresOutput reports whether the caller needs only the exit code of a command that succeeds.
+func IgnoresOutput(ctx context.Context) bool { return ctx.Value(ignoresOutputKey{}) != nil }
+
 // IsTimeout reports whether the exit code of a command from [Wrap] means that it was
 // terminated or killed.
 func IsTimeout(exitCode int) bool { return exitCode == 124 || exitCode == 137 || exitCode == 143 }

@@ -28,9 +28,9 @@ type Client struct {
 	server   *server
 	// wrap, if set, changes argv just before it is sent.
 	wrap func(ctx context.Context, argv []string) []string
-	// hasEndMarker means that the caller checks that the output of a successful program
-	// is complete, which saves the round trip of [connection.confirm].
-	hasEndMarker bool
+	// skipsConfirm saves the round trip of [connection.confirm] after a successful program. The
+	// caller checks that its output is complete, or ignores the output.
+	skipsConfirm bool
 }
 
 // Connect logs in, and keeps the connection open until release is called. Readers and
@@ -216,7 +216,7 @@ func (c *Client) execute(s *session, line string, w io.Writer, messages *connect
 	s.Stdout = stdout
 	s.Stderr = stderr
 	lost := fmt.Errorf("the SSH session to %s ended before the command's result arrived; %w", c.settings.Host, connect.ErrStillRunning)
-	if c.hasEndMarker && len(s.conn.spare) == 0 {
+	if c.skipsConfirm && len(s.conn.spare) == 0 {
 		go s.conn.confirm() // opens the next command's session meanwhile
 	}
 	if s.Start(line) != nil {
@@ -224,7 +224,7 @@ func (c *Client) execute(s *session, line string, w io.Writer, messages *connect
 		return connect.ExecResult{}, lost
 	}
 	err := s.Wait()
-	skipConfirm := c.hasEndMarker && err == nil && stdout.isFound
+	skipConfirm := c.skipsConfirm && err == nil && stdout.isFound
 	if !skipConfirm && !s.conn.confirm() || errors.As(err, new(*ssh.ExitMissingError)) {
 		return connect.ExecResult{}, lost
 	}

@@ -75,9 +75,11 @@ func (h host) OpenHost(ctx context.Context, mode connect.Mode) (connect.Host, er
 		release()
 		return connect.Host{}, err
 	}
-	joining := &shellfs.JoiningShell{Shell: h}
+	reader := h
+	reader.isReadOnly = true
+	joining := &shellfs.JoiningShell{Shell: h, Reader: reader}
 	return connect.Host{
-		Exec: joining, Files: shellfs.New(joining), ReadAhead: joining.ReadAhead,
+		Exec: joining, Files: shellfs.New(joining), ReadAhead: joining.ReadAhead, Repeat: joining.Repeat,
 		Bin: h.mq.Bin, DataRoot: h.mq.DataRoot, MQSIni: h.mq.MQSIni, Login: h.mq.Login, Timeout: h.settings.Timeout,
 		Now: clock.now, Close: func() error { release(); return nil },
 	}, nil
@@ -116,7 +118,9 @@ func (h host) Run(ctx context.Context, argv []string, stdin io.Reader) (connect.
 		ctx, cancel = context.WithTimeout(ctx, time.Hour)
 		defer cancel()
 	}
-	run := h.Client.Run
+	client := *h.Client
+	client.skipsConfirm = shellfs.IgnoresOutput(ctx)
+	run := client.Run
 	if _, isSecret := stdin.(connect.SecretInput); h.isReadOnly && !isSecret { // ps and sudo's log show a query's input
 		run = h.query
 	}
@@ -147,7 +151,7 @@ func (h host) query(ctx context.Context, argv []string, stdin io.Reader) (connec
 	}
 	end := rand.Text()
 	client := *h.Client
-	client.hasEndMarker = true
+	client.skipsConfirm = true
 	client.wrap = func(ctx context.Context, argv []string) []string {
 		return append([]string{"sh", "-c", queryScript, "sh", string(input), end}, h.wrap(ctx, argv)...)
 	}

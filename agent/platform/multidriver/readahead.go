@@ -87,3 +87,11 @@ func (s *session) readAhead(ctx context.Context, calls func(connect.FileSystem, 
 	defer cancel()
 	s.host.ReadAhead(ctx, calls)
 }
+
+// repeat runs the checks that precede each of many changes; see [connect.Host.Repeat].
+func (s *session) repeat(ctx context.Context, checks func(context.Context) error) error {
+	if s.host.Repeat == nil {
+		return checks(ctx)
+	}
+	return s.host.Repeat(ctx, s.host.Timeout/2, checks) // the calls may have to be made alone
+}

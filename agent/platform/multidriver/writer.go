@@ -411,13 +411,17 @@ func (w *writer) restore(ctx context.Context, dir *logDir, status logStatus, arc
 		return fmt.Errorf("%w: the log is circular", errSelfManaged)
 	}
 	number, err := closedExtentNumber(archived.Segment.Name, status)
-	if err == nil {
-		err = w.requireLocal(ctx, archived.Segment.QueueManager)
-	}
 	if err != nil {
 		return err
 	}
-	template, err := w.nearestExtent(ctx, dir, number)
+	var template string
+	err = w.repeat(ctx, func(ctx context.Context) (err error) {
+		if err := w.requireLocal(ctx, archived.Segment.QueueManager); err != nil {
+			return err
+		}
+		template, err = w.nearestExtent(ctx, dir, number)
+		return err
+	})
 	if err != nil {
 		return err
 	}
