@@ -37,8 +37,15 @@ func LimitMemory() {
 	}
 	live := []metrics.Sample{{Name: "/gc/heap/live:bytes"}}
 	metrics.Read(live)
-	debug.SetMemoryLimit(max(memoryGoal+transcriptBytes.Load()+targetBytes.Load(), int64(live[0].Value.Uint64())*6/5))
+	debug.SetMemoryLimit(memoryLimit(int64(live[0].Value.Uint64()), memoryGoal+transcriptBytes.Load()+targetBytes.Load()))
 	runtime.AddCleanup(new(*int), func(struct{}) { LimitMemory() }, struct{}{})
+}
+
+// memoryLimit adds a fifth to the live data, and also half of what exceeds the goal. The runtime's own data
+// takes much of that fifth, so a process far above the goal would have almost no room for garbage.
+func memoryLimit(live, goal int64) int64 {
+	excess := max(live-goal, 0)
+	return max(goal, live+live/5+excess/2)
 }
 
 // ReserveMemory raises the memory limit for an agent with a number of targets. Thousands of them
