@@ -5,7 +5,6 @@ import (
 	"compress/gzip"
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -15,9 +14,9 @@ import (
 	"strings"
 	"sync"
 
+	"github.com/mqhk/mqhk/agent/internal/cachefile"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/observe"
-	"github.com/mqhk/mqhk/internal/fsys"
 )
 
 // Cache keeps in the state directory what would be slow to read from a target again. Its files may
@@ -30,8 +29,6 @@ type Cache struct {
 	IsReadOnly bool
 	Log        *slog.Logger
 }
-
-const cacheDir = "cache"
 
 // probeLines holds the lines of responses by their first word, the version of a file.
 type probeLines map[string]string
@@ -69,18 +66,7 @@ func (c Cache) write(name string, lines probeLines) error {
 	if err := compressor.Close(); err != nil {
 		return err
 	}
-	return c.replace(name, content.Bytes())
-}
-
-func (c Cache) replace(name string, content []byte) error {
-	dir := fsys.Dir(c.StateDir)
-	if err := dir.MkdirAll(cacheDir); err != nil {
-		return err
-	}
-	if err := fsys.ReplaceNoSync(dir, name, content); err != nil {
-		return errors.Join(err, dir.Remove(name+fsys.TempSuffix))
-	}
-	return nil
+	return cachefile.Write(c.StateDir, name, content.Bytes())
 }
 
 // cachingReader asks the target only for what the cache lacks.
@@ -110,7 +96,7 @@ func (r *cachingReader) Query(ctx context.Context, q mq.Query) (mq.Response, err
 	if q.Language != mq.Heads || !isForProbes {
 		return r.Reader.Query(ctx, q)
 	}
-	name := fmt.Sprintf("%s/probes-%.12x.gz", cacheDir, sha256.Sum256([]byte(r.target+"\n"+dir)))
+	name := fmt.Sprintf("%s/probes-%.12x.gz", cachefile.Dir, sha256.Sum256([]byte(r.target+"\n"+dir)))
 	known, missing := r.lookUp(name, strings.Fields(versions))
 	if len(missing) == 0 {
 		return mq.Response{Body: known}, nil

@@ -13,6 +13,7 @@ import (
 
 	"github.com/klauspost/compress/gzip"
 
+	"github.com/mqhk/mqhk/agent/internal/cachefile"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/lazyregexp"
@@ -115,7 +116,7 @@ func (c Cache) withErrorLog(ctx context.Context, target, path string) context.Co
 }
 
 func (l *cachedLog) name(number int) string {
-	return fmt.Sprintf("%s/errors-%.12x-%d.%s.gz", cacheDir, sha256.Sum256([]byte(l.target)), number, l.extension)
+	return fmt.Sprintf("%s/errors-%.12x-%d.%s.gz", cachefile.Dir, sha256.Sum256([]byte(l.target)), number, l.extension)
 }
 
 func (l *cachedLog) open() (*gzip.Reader, io.Closer, error) {
@@ -205,7 +206,7 @@ func (l *cachedLog) save(known FilePart, body []byte) {
 	if compressed.Len() > maxCacheFile {
 		return
 	}
-	if err := l.cache.replace(l.name(l.number), compressed.Bytes()); err != nil {
+	if err := cachefile.Write(l.cache.StateDir, l.name(l.number), compressed.Bytes()); err != nil {
 		l.cache.Log.Warn("cannot remember the error log, so the next run reads it again; check the state directory", "target", l.target, "err", err)
 	}
 }

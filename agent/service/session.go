@@ -248,11 +248,20 @@ func (s *Session) gateWith(mode connect.Mode, state run.AgentState, sameLogs *op
 		dialers[target.Name] = dialer
 	}
 	gate := connect.NewGate(mode, dialers)
-	dir, err := s.findStateDir()
-	if err != nil || state.Ledger == nil { // opening the ledger has checked who can change the directory
+	dir := s.dirForCache(state.Ledger)
+	if dir == "" {
 		return gate
 	}
 	return gate.WithCache(connect.Cache{StateDir: dir, IsReadOnly: state.Ledger.IsReadOnly(), Log: s.Log})
+}
+
+// dirForCache returns the state directory, or "" without a ledger: opening that checks who can change the directory.
+func (s *Session) dirForCache(l *ledger.Ledger) string {
+	dir, err := s.findStateDir()
+	if err != nil || l == nil {
+		return ""
+	}
+	return dir
 }
 
 // queryTimeout limits the queries outside a run, such as those for a hold or note.
@@ -304,7 +313,7 @@ func (s *Session) RunOptions(mode connect.Mode) run.Options {
 			ReadsStore:    s.readsSegmentsIn,
 			StoreUsers:    s.storeUsers,
 			StateStore:    state.StateStore,
-			CacheDir:      s.cacheDir(),
+			StateDir:      s.dirForCache(s.state.Ledger),
 			Stores:        s.storeInfos,
 			Machines:      map[string]string{},
 			LoginFindings: s.loginFindings,

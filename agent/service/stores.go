@@ -227,12 +227,3 @@ func (s *Session) readsStore(target mq.Target, name string, namesStore func(poli
 	users, err := pastUsers()
 	return err != nil || len(users) > 0
 }
-
-// cacheDir returns the value of [operation.Env.CacheDir].
-func (s *Service) cacheDir() string {
-	dir, err := s.stateDir()
-	if err != nil {
-		return ""
-	}
-	return filepath.Join(dir, "cache")
-}

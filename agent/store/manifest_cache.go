@@ -10,7 +10,7 @@ import (
 	"os"
 	"path/filepath"
 
-	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/agent/internal/cachefile"
 )
 
 // maxCacheBytes limits the manifests that are cached for one directory. It is enough for about 50,000.
@@ -37,11 +37,12 @@ type cachedManifest struct {
 
 // loadManifestCache returns an empty cache if the file is missing or damaged.
 func loadManifestCache(ctx context.Context, location, dir string) *manifestCache {
-	c := &manifestCache{name: shortDigest(location+"\x00"+dir) + ".gz", manifests: map[string]cachedManifest{}}
+	name := cachefile.Dir + "/manifests-" + shortDigest(location+"\x00"+dir) + ".gz"
+	c := &manifestCache{name: name, manifests: map[string]cachedManifest{}}
 	if memory := memoryOf(ctx); memory != nil {
 		c.config = memory.cache
 	}
-	if c.config.Dir == "" {
+	if c.config.StateDir == "" {
 		return c
 	}
 	if err := c.read(); err != nil {
@@ -54,7 +55,7 @@ func loadManifestCache(ctx context.Context, location, dir string) *manifestCache
 }
 
 func (c *manifestCache) read() error {
-	f, err := os.Open(filepath.Join(c.config.Dir, c.name))
+	f, err := os.Open(filepath.Join(c.config.StateDir, c.name))
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,7 @@ func (c *manifestCache) get(object Object) []byte {
 
 // add caches a manifest, unless it is damaged: that may have happened on the way, and must not last.
 func (c *manifestCache) add(object Object, text []byte) {
-	if !c.config.IsWritable || c.config.Dir == "" || c.bytes+len(text) > maxCacheBytes || object.Version == "" || c.get(object) != nil {
+	if !c.config.IsWritable || c.config.StateDir == "" || c.bytes+len(text) > maxCacheBytes || object.Version == "" || c.get(object) != nil {
 		return
 	}
 	if _, err := parseManifest(text, nil); err != nil {
@@ -104,8 +105,5 @@ func (c *manifestCache) save(mayExist func(key string) bool) {
 	if gob.NewEncoder(z).Encode(c.manifests) != nil || z.Close() != nil {
 		return
 	}
-	files := fsys.Dir(c.config.Dir)
-	if files.MkdirAll(".") != nil || fsys.ReplaceNoSync(files, c.name, data.Bytes()) != nil {
-		_ = files.Remove(c.name + fsys.TempSuffix) // it may have taken the last space of the ledger's disk
-	}
+	_ = cachefile.Write(c.config.StateDir, c.name, data.Bytes())
 }

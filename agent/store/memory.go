@@ -10,7 +10,7 @@ const maxRememberedBytes = 64 << 20
 
 // CacheConfig says where the manifests of buckets are kept between runs; see [manifestCache].
 type CacheConfig struct {
-	Dir        string // empty for no cache
+	StateDir   string // empty for no cache
 	IsWritable bool
 }
 

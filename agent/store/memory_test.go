@@ -74,7 +74,7 @@ func TestRememberedListingsAreFresh(t *testing.T) {
 			}
 		}
 		repo.ledger = memoryLedger{}
-		cache := CacheConfig{Dir: t.TempDir(), IsWritable: true}
+		cache := CacheConfig{StateDir: t.TempDir(), IsWritable: true}
 		run := Remember(t.Context(), cache)
 		anyEntry := func(rt *rapid.T) Entry {
 			var entries []Entry
@@ -116,7 +116,7 @@ func TestRememberedListingsAreFresh(t *testing.T) {
 				files.write(name, rapid.SampledFrom([][]byte{nil, content[:len(content)/2], flipped}).Draw(rt, "content"))
 			},
 			"damage the cache": func(rt *rapid.T) {
-				paths, _ := filepath.Glob(filepath.Join(cache.Dir, "*"))
+				paths, _ := filepath.Glob(filepath.Join(cache.StateDir, "*", "*"))
 				for _, path := range paths {
 					editFile(t, path, func(b []byte) []byte {
 						b[rapid.IntRange(0, 1000).Draw(rt, "offset")%len(b)] ^= 1
@@ -169,7 +169,7 @@ func TestManifestsAreReadOnce(t *testing.T) {
 		put(t, inDirectory, extent(mq.ExtentName(i)), Metadata{}, []byte("log"))
 		put(t, inBucket, extent(mq.ExtentName(i)), Metadata{}, []byte("log"))
 	}
-	cacheDir := filepath.Join(t.TempDir(), "cache")
+	stateDir := t.TempDir()
 	for _, run := range []struct {
 		name    string
 		repo    *Repository
@@ -184,7 +184,7 @@ func TestManifestsAreReadOnce(t *testing.T) {
 		{"a dry run after it", inBucket, false, 2},
 	} {
 		reads.Store(0)
-		ctx := Remember(t.Context(), CacheConfig{Dir: cacheDir, IsWritable: run.isApply})
+		ctx := Remember(t.Context(), CacheConfig{StateDir: stateDir, IsWritable: run.isApply})
 		for range 3 {
 			if got := len(describeEntries(ctx, run.repo)); got != copies {
 				t.Fatalf("%s lists %d copies, want %d", run.name, got, copies)
@@ -206,7 +206,7 @@ func (deniedBucket) Get(context.Context, string) (io.ReadCloser, int64, error) {
 func TestCacheHidesNoUnreadableBucket(t *testing.T) {
 	bucket := newMemoryBucket()
 	put(t, newStoreIn(bucket), extent("S0000001.LOG"), Metadata{}, []byte("log"))
-	cache := CacheConfig{Dir: t.TempDir(), IsWritable: true}
+	cache := CacheConfig{StateDir: t.TempDir(), IsWritable: true}
 	describeEntries(Remember(t.Context(), cache), newStoreIn(bucket))
 	got := describeEntries(Remember(t.Context(), cache), newStoreIn(deniedBucket{bucket}))
 	if len(got) != 1 || !strings.Contains(got[0], fs.ErrPermission.Error()) {

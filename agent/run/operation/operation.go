@@ -66,8 +66,8 @@ type Env struct {
 	StoreUsers func(ctx context.Context, store string) []string
 	// StateStore has the documents of tasks without a store. It may be nil.
 	StateStore *store.Documents
-	// CacheDir is for the manifests of buckets. It may be empty.
-	CacheDir string
+	// StateDir has the cache for the manifests of buckets. It may be empty.
+	StateDir string
 
 	Log          *slog.Logger
 	Now          func() time.Time
