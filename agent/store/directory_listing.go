@@ -43,15 +43,13 @@ func inGroups[T any](ctx context.Context, d *directory, names []string, lookUpSo
 func (l *directoryListing) states(ctx context.Context, names []string) ([]fileState, error) {
 	return inGroups(ctx, l.directory, names, func(names []string, hasTime func() bool) []fileState {
 		states := make([]fileState, len(names))
-		dir, err := os.OpenRoot(filepath.Join(l.path, l.dir) + string(filepath.Separator) + ".") // for the dot, see readNames
+		dir, err := os.Open(filepath.Join(l.path, l.dir) + string(filepath.Separator) + ".") // for the dot, see readNames
 		if err != nil {
 			return states
 		}
 		defer dir.Close()
 		for i, name := range names {
-			if info, err := dir.Lstat(path.Base(name)); err == nil && info.Mode().IsRegular() {
-				states[i] = fileState{size: info.Size(), modified: info.ModTime().UnixNano()}
-			}
+			states[i] = stateIn(dir, path.Base(name))
 			if !hasTime() {
 				return states[:i+1]
 			}

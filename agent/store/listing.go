@@ -1,7 +1,6 @@
 package store
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -291,7 +290,10 @@ func (r *manifestReader) read(ctx context.Context, c *listedCopy) error {
 		c.excessBytes = excessBytes(text, m.Manifest)
 	}
 	if err != nil {
-		return cmp.Or(r.count(*c), err)
+		if limitErr := r.count(*c); limitErr != nil {
+			return limitErr
+		}
+		return err
 	}
 	c.manifest = &m
 	c.content = m.contentPath()

@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"reflect"
+	"runtime"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -37,7 +38,6 @@ type storeFiles struct {
 
 func filesInDirectory(t *testing.T, repo *Repository) storeFiles {
 	t.Helper()
-	clock := time.Now()
 	return storeFiles{
 		read: func(name string) []byte {
 			content, _ := os.ReadFile(filepath.Join(repo.path, name))
@@ -49,9 +49,18 @@ func filesInDirectory(t *testing.T, repo *Repository) storeFiles {
 				must(t, os.Remove(path))
 				return
 			}
-			clock = clock.Add(time.Second) // the test is faster than the kernel's clock
-			must(t, os.WriteFile(path, content, 0o600))
-			must(t, os.Chtimes(path, clock, clock))
+			dir, err := os.Open(filepath.Dir(path))
+			must(t, err)
+			defer dir.Close()
+			info, err := os.Stat(path)
+			must(t, err)
+			// The test is faster than the kernel's clock.
+			for before := stateIn(dir, info.Name()); stateIn(dir, info.Name()) == before; time.Sleep(time.Millisecond) {
+				must(t, os.WriteFile(path, content, 0o600))
+			}
+			if runtime.GOOS != "windows" {
+				must(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
+			}
 		},
 	}
 }
