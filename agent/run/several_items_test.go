@@ -36,12 +36,13 @@ import (
 
 // Archiving the later extents takes long, or the clock is set back meanwhile.
 func TestFirstCopyOfLongRunIsReadAgain(t *testing.T) {
+	const later = 100 + store.MaxConcurrentPuts // the first that is not copied together with extent 100
 	for _, shift := range []time.Duration{time.Hour, -time.Hour} {
-		s := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: 103, Restart: 103, Media: 100})
+		s := newExtentFixture(t, fakemq.Manager{Name: "QM1", First: 100, Current: later + 1, Restart: later + 1, Media: 100})
 		s.run(connect.Plan, "fast-startup")
 		var offset atomic.Int64
 		s.hook.before = func(op string, id recovery.SegmentID) {
-			if op == opSave && id.Name == "S0000102.LOG" {
+			if op == opSave && id.Name == mq.ExtentName(later) {
 				s.corruptExtentCopy(100)
 				offset.Store(int64(shift))
 			}
@@ -50,7 +51,7 @@ func TestFirstCopyOfLongRunIsReadAgain(t *testing.T) {
 		opts.Now = func() time.Time { return time.Now().Add(time.Duration(offset.Load())) }
 		_, err := Run(t.Context(), opts)
 		s.must(err)
-		s.checkExtents(100, 103)
+		s.checkExtents(100, later+1)
 	}
 }
 

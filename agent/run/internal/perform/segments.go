@@ -423,6 +423,7 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 			return nil, err
 		}
 	}
+	ended := make([]time.Time, len(actions))
 	results, err := s.perform(ctx, change{
 		actions: actions,
 		act: func(ctx context.Context) ([]Result, error) {
@@ -431,7 +432,10 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 			for i, action := range actions {
 				// The copies share the store's rate, and an archive product takes them one after another.
 				action.Timeout = time.Duration(len(actions)) * cmp.Or(action.Timeout, archiveTimeout)
-				wg.Go(func() { results[i] = s.archiveOne(ctx, snap, action, reserve, meter) })
+				wg.Go(func() {
+					results[i] = s.archiveOne(ctx, snap, action, reserve, meter)
+					ended[i] = s.Env.Now()
+				})
 			}
 			wg.Wait()
 			return results, nil
@@ -440,7 +444,7 @@ func (s *segments) archive(ctx context.Context, log *observedLog, steps []guard.
 	for i, result := range results {
 		s.copying = max(s.copying, result.copying)
 		if result.State == sdk.Done {
-			s.verifiedAt[actions[i].Segment] = s.Env.Now()
+			s.verifiedAt[actions[i].Segment] = ended[i]
 		}
 	}
 	return results, err
