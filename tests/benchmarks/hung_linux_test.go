@@ -4,12 +4,15 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/fakemq"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 	"github.com/mqhk/mqhk/tests/internal/harness"
@@ -74,6 +77,30 @@ func TestHungTargetIsNotAskedByEachStep(t *testing.T) {
 	}
 	if !site.isLastCleaned() {
 		t.Error("the other queue manager was not cleaned")
+	}
+}
+
+// QM0 answers only after QM1 has been cleaned. The disk that they share must still be measured before
+// that, or the forecast of QM0 would lack what QM1 has written.
+func TestSlowTargetMeasuresSharedDiskFirst(t *testing.T) {
+	const extentSize = 1 << 30
+	site := newHungSite(t, 2, "")
+	original := fsys.DiskSpace
+	t.Cleanup(func() { fsys.DiskSpace = original })
+	fsys.DiskSpace = func(string) (size, free uint64, err error) {
+		names, err := site.last.Extents()
+		return 100 * extentSize, uint64(100-len(names)) * extentSize, err
+	}
+	harness.Run(t, site.args...)
+	runmqsc := filepath.Join(site.host.Bin, "runmqsc")
+	program, err := os.Readlink(runmqsc)
+	script := fmt.Sprintf("#!/bin/bash\nwhile [ -e %q ]; do sleep 0.1; done\nexec -a \"$0\" %q \"$@\"\n", filepath.Join(site.last.ActiveDir(), "S0000009.LOG"), program)
+	if err := errors.Join(err, os.Remove(runmqsc), os.WriteFile(runmqsc, []byte(script), 0o700)); err != nil {
+		t.Fatal(err)
+	}
+	output := harness.Run(t, append(site.args, "--apply", "--format", "json")...)
+	if got := strings.Count(output, fmt.Sprintf(`"used_before": %d,`, 11*extentSize)); got != 2 {
+		t.Errorf("%d targets have measured the disk before the apply, want 2\n%s", got, regexp.MustCompile(`"used_before".*`).FindAllString(output, -1))
 	}
 }
 

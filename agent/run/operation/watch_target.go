@@ -48,6 +48,9 @@ type WatchRequest struct {
 	Unreachable error             // if set, the target is not tried again
 	// KeptLog replaces the entries of its tasks in record.Watch.KeptLog.
 	KeptLog map[string]disk.KeptLog
+	// EarlierLogSpace replaces the measurement of the log disk, unless it returns the zero value. It is for
+	// a watch that other targets have overtaken, and may be nil.
+	EarlierLogSpace func() disk.Space
 	// ClaimHost returns the targets on the host, or nothing if another watch of the run surveys it. It may be nil.
 	ClaimHost func(context.Context) []mq.Target
 }
@@ -66,6 +69,9 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 	start := time.Now()
 	read, now, observeErr := e.readCondition(ctx, request)
 	c := read.Condition
+	if request.EarlierLogSpace != nil {
+		c.Disks = withLogSpace(c.Disks, request.EarlierLogSpace())
+	}
 	previous, err := e.Ledger.Watch(ctx, target.Name)
 	activity := previous.Activity
 	if observeErr == nil && request.Managed {
@@ -95,6 +101,17 @@ func (e Env) WatchTarget(ctx context.Context, request WatchRequest) (record.Watc
 		return watch, err
 	}
 	return watch, e.recordPeers(ctx, target, watch)
+}
+
+// withLogSpace returns disks with another measurement of the log disk, if that is of the same file system.
+func withLogSpace(disks disk.List, space disk.Space) disk.List {
+	disks = slices.Clone(disks)
+	for i, d := range disks {
+		if d.Has(disk.Log) && space.Size > 0 && d.Size == space.Size {
+			disks[i].Space = space
+		}
+	}
+	return disks
 }
 
 // nextWatch returns the watch after an attempt with the given results of readCondition.
