@@ -112,7 +112,7 @@ func TestRememberedListingsAreFresh(t *testing.T) {
 			"unmark":   func(rt *rapid.T) { _ = repo.Unmark(anyRun(rt), anyEntry(rt).Copy) },
 			"verify":   func(rt *rapid.T) { _ = repo.Verify(anyRun(rt), anyEntry(rt).Copy) },
 			"prune":    func(rt *rapid.T) { _ = repo.Prune(anyRun(rt), anyEntry(rt).Copy, testTime) },
-			"next run": func(*rapid.T) { run = Remember(t.Context(), cache) },
+			"next run": func(*rapid.T) { run = Remember(t.Context(), cache) }, //nolint:fatcontext // it replaces the context
 			"damage": func(rt *rapid.T) {
 				m := anyEntry(rt).Manifest
 				name := rapid.SampledFrom([]string{m.Path(), m.contentPath()}).Draw(rt, "file")

@@ -87,8 +87,8 @@ func (e Env) EntriesFrom(ctx context.Context, target mq.Target, extent string) i
 // MarkedButNeeded returns the copies that a prune has marked although snap requires them.
 func (e Env) MarkedButNeeded(ctx context.Context, target mq.Target, snap snapshot.Snapshot) []store.Entry {
 	var marked []store.Entry
-	for entry := range e.EntriesFrom(ctx, target, snap.FirstCopy) {
-		if IsMarkedButNeeded(entry, snap) {
+	for entry, err := range e.EntriesFrom(ctx, target, snap.FirstCopy) {
+		if err == nil && IsMarkedButNeeded(entry, snap) { // every observation reports an error
 			marked = append(marked, entry)
 		}
 	}
