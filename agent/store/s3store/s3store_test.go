@@ -239,7 +239,7 @@ func TestConcurrentHosts(t *testing.T) {
 }
 
 // Neither the requests nor the size of the responses grow with the store when a segment
-// is archived, and a repeated listing fetches no manifest.
+// is archived, and a repeated listing in a run fetches no manifest.
 func TestCostDoesNotGrowWithBucket(t *testing.T) {
 	t.Parallel()
 	server := s3test.Start(t)
@@ -255,10 +255,20 @@ func TestCostDoesNotGrowWithBucket(t *testing.T) {
 		t.Errorf("requests per Put: %v, want at most 7", costs)
 	}
 	server.SetFault(s3test.Fault{})
-	list(t, s)
+	run := store.Remember(t.Context(), store.CacheConfig{})
+	countCopies := func() (count int) {
+		for _, err := range s.List(run, "") {
+			if err != nil {
+				t.Fatal(err)
+			}
+			count++
+		}
+		return count
+	}
+	countCopies()
 	server.TakeRequests()
-	if copies, requests := list(t, s), server.TakeRequests(); len(copies) != 20 || len(requests) != 2 {
-		t.Errorf("listed %d copies with %q, want 20 with two requests", len(copies), requests)
+	if copies, requests := countCopies(), server.TakeRequests(); copies != 20 || len(requests) != 2 {
+		t.Errorf("listed %d copies with %q, want 20 with two requests", copies, requests)
 	}
 }
 
