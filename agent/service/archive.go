@@ -13,6 +13,7 @@ import (
 	"github.com/mqhk/mqhk/agent/monitor"
 	"github.com/mqhk/mqhk/agent/run/prune"
 	"github.com/mqhk/mqhk/agent/run/restore"
+	"github.com/mqhk/mqhk/agent/store"
 	"github.com/mqhk/mqhk/agent/storeadmin"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -81,6 +82,7 @@ func (s *Session) StoreContents(ctx context.Context, storeName, targetName strin
 	if i := slices.IndexFunc(s.targets.all, func(t mq.Target) bool { return t.Name == targetName }); i >= 0 {
 		target = s.targets.all[i]
 	}
+	ctx = store.Remember(ctx, store.CacheConfig{StateDir: s.dirForCache(s.state.Ledger)}) // the dashboard asks again and again
 	return s.stores().Contents(ctx, storeName, target)
 }
 
