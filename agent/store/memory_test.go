@@ -13,12 +13,12 @@ import (
 	"strings"
 	"sync/atomic"
 	"testing"
-	"time"
 
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/internal/fsys"
+	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
 
 // describeEntries returns all that a listing yields.
@@ -54,10 +54,11 @@ func filesInDirectory(t *testing.T, repo *Repository) storeFiles {
 			defer dir.Close()
 			info, err := os.Stat(path)
 			must(t, err)
-			// The test is faster than the kernel's clock.
-			for before := stateIn(dir, info.Name()); stateIn(dir, info.Name()) == before; time.Sleep(time.Millisecond) {
+			before := stateIn(dir, info.Name())
+			testrun.Until(t, "the kernel's clock has moved", func() bool {
 				must(t, os.WriteFile(path, content, 0o600))
-			}
+				return stateIn(dir, info.Name()) != before
+			})
 			if runtime.GOOS != "windows" {
 				must(t, os.Chtimes(path, info.ModTime(), info.ModTime()))
 			}
