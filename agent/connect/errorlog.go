@@ -40,7 +40,7 @@ func (p FilePart) end() int64 { return p.Offset + p.Length }
 
 // ErrorLogReply is what a host sends of an error log.
 type ErrorLogReply struct {
-	// Omitted is the number of bytes at the beginning of a large file that nobody reads; see [FileSystem].
+	// Omitted is the number of bytes at the beginning of a large file that mqhk does not read; see [FileSystem].
 	Omitted int64
 	// HasPart means that the file has the part that the agent knows, and that Omitted is within it.
 	HasPart bool

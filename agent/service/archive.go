@@ -117,7 +117,7 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (storeadm
 		return storeadmin.CopyList{}, err
 	}
 	defer sess.close()
-	list, err := sess.stores().VerifyOnRequest(ctx, filter.Store)
+	list, err := sess.stores().VerifyOnRequest(sess.forVerification(ctx), filter.Store)
 	if err == nil {
 		s.recordResult(ctx, sess.verificationResult(list, filter.Store))
 	}
@@ -126,11 +126,16 @@ func (s *Service) VerifyCopies(ctx context.Context, filter CopyFilter) (storeadm
 
 // VerifyCopies is like [Service.VerifyCopies] for a scheduled run.
 func (s *Session) VerifyCopies(ctx context.Context, only string) (storeadmin.CopyList, error) {
-	list, err := s.stores().Verify(ctx, only)
+	list, err := s.stores().Verify(s.forVerification(ctx), only)
 	if err == nil {
 		s.recordResult(ctx, s.verificationResult(list, only))
 	}
 	return list, err
+}
+
+// forVerification lets a verification discard the cached manifests of a bucket that refuses a copy.
+func (s *Session) forVerification(ctx context.Context) context.Context {
+	return store.Remember(ctx, store.CacheConfig{StateDir: s.dirForCache(s.state.Ledger), IsWritable: true, SkipsSamples: true})
 }
 
 // verificationResult returns the result of a verification of all stores, or of only one.
@@ -267,7 +272,7 @@ func (s *Service) Restore(ctx context.Context, r RestoreRequest) ([]restore.Resu
 	options.Env = sess.RunOptions(mode).Env
 	options.Target = sess.target
 	options.OmittedStore = sess.Config.OmittedStore
-	results, err := restore.Run(options.RememberCopies(ctx), options)
+	results, err := restore.Run(options.RememberCopiesForRestore(ctx), options)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) {
 		return results, InvalidError(err)
 	}
@@ -320,7 +325,7 @@ func (s *Service) exportSegments(ctx context.Context, r RestoreRequest, options 
 	options.Env = sess.RunOptions(connect.Plan).Env
 	options.OmittedStore = sess.Config.OmittedStore
 
-	results, err := restore.Export(options.RememberCopies(ctx), options, r.To, r.DryRun)
+	results, err := restore.Export(options.RememberCopiesForRestore(ctx), options, r.To, r.DryRun)
 	if errors.Is(err, restore.ErrNoCopy) || errors.Is(err, restore.ErrNoRange) || errors.Is(err, restore.ErrBadDirectory) {
 		return results, InvalidError(err)
 	}

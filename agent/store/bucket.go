@@ -23,9 +23,9 @@ import (
 type Bucket interface {
 	// Location returns the address of the store's root, for messages.
 	Location() string
-	// Get opens an object and returns its size. If the object does not exist, the error
-	// wraps fs.ErrNotExist. If it must be retrieved first, the error wraps ErrOffline.
-	Get(ctx context.Context, key string) (io.ReadCloser, int64, error)
+	// Get opens an object. If the object does not exist, the error wraps fs.ErrNotExist.
+	// If it must be retrieved first, the error wraps ErrOffline.
+	Get(ctx context.Context, key string) (Download, error)
 	// List yields the objects whose keys begin with prefix. Keys with a further slash are
 	// yielded once, up to and including that slash. List ends after an error. It may
 	// omit the keys up to prefix+after.
@@ -52,6 +52,13 @@ type Object struct {
 	MayBeOffline bool
 }
 
+// Download is an open object of a [Bucket].
+type Download struct {
+	io.ReadCloser
+	Size   int64
+	KMSKey string // with which the server has encrypted the object; may be empty
+}
+
 // bucketStorage is the [storage] in a [Bucket].
 //
 // A bucket has no lock. The target's lease in the ledger keeps archive, prune and restore
@@ -71,8 +78,18 @@ func newBucketStorage(bucket Bucket) *bucketStorage {
 }
 
 func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, error) {
-	body, size, err := b.bucket.Get(ctx, name)
-	return storedFile{ReadCloser: body, size: size}, err
+	download, err := b.get(ctx, name)
+	return storedFile{ReadCloser: download.ReadCloser, size: download.Size}, err
+}
+
+// get is like [Bucket.Get]. After a refusal it discards the cached manifests of the directory, so that
+// no later run takes the directory for readable without reading it.
+func (b *bucketStorage) get(ctx context.Context, key string) (Download, error) {
+	download, err := b.bucket.Get(ctx, key)
+	if err != nil && ctx.Err() == nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrOffline) {
+		memoryOf(ctx).discardCache(cacheName(b.bucket.Location(), path.Dir(key)))
+	}
+	return download, err
 }
 
 func (b *bucketStorage) readManifest(ctx context.Context, name string) ([]byte, error) {

@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"io/fs"
-	"slices"
-	"strings"
 	"sync"
 
 	"golang.org/x/sync/errgroup"
@@ -22,9 +20,6 @@ type bucketListing struct {
 	objects   map[string]Object
 	manifests map[string][]byte // the last that were prefetched
 	cache     *manifestCache    // nil until a manifest is needed
-	// samples are fetched even if they are cached. A bucket can still be listed when nothing can be
-	// read, as after the permission or a KMS key was withdrawn.
-	samples []string
 }
 
 // state is zero if the server gives objects no version.
@@ -45,14 +40,14 @@ func (l *bucketListing) states(_ context.Context, names []string) ([]fileState, 
 
 func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
 	if l.cache == nil && len(names) > 0 {
-		l.cache = loadManifestCache(ctx, l.storage.bucket.Location(), l.dir)
-		l.samples = l.firstAndLastManifest()
+		l.cache = loadManifestCache(memoryOf(ctx), cacheName(l.storage.bucket.Location(), l.dir))
+		l.cache.chooseSamples(l.objects)
 	}
 	l.manifests = make(map[string][]byte, len(names))
 	var missing []Object
 	for _, name := range names {
 		object, isListed := l.objects[name]
-		if text := l.cache.get(object); text != nil && !slices.Contains(l.samples, name) {
+		if text := l.cache.get(object); text != nil && !l.cache.samples[name] {
 			l.manifests[name] = text
 		} else if isListed && object.Size <= maxPrefetchBytes {
 			missing = append(missing, object)
@@ -63,7 +58,7 @@ func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
 	group.SetLimit(maxConcurrentGets)
 	for _, object := range missing {
 		group.Go(func() error {
-			text, err := l.storage.readManifest(ctx, object.Key)
+			text, kmsKey, err := l.fetch(ctx, object.Key)
 			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBadManifest) || errors.Is(err, ErrOffline) || len(text) > maxPrefetchBytes {
 				return nil // read again, and reported, in its turn
 			}
@@ -73,24 +68,20 @@ func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
 			mu.Lock()
 			defer mu.Unlock()
 			l.manifests[object.Key] = text
-			l.cache.add(object, text)
+			l.cache.add(object, text, kmsKey)
 			return nil
 		})
 	}
 	return group.Wait()
 }
 
-func (l *bucketListing) firstAndLastManifest() []string {
-	var keys []string
-	for key := range l.objects {
-		if strings.HasSuffix(key, manifestSuffix) {
-			keys = append(keys, key)
-		}
+func (l *bucketListing) fetch(ctx context.Context, key string) (text []byte, kmsKey string, err error) {
+	download, err := l.storage.get(ctx, key)
+	if err != nil {
+		return nil, "", err
 	}
-	if len(keys) == 0 {
-		return nil
-	}
-	return []string{slices.Min(keys), slices.Max(keys)}
+	text, err = readManifestFile(storedFile{ReadCloser: download.ReadCloser, size: download.Size})
+	return text, download.KMSKey, err
 }
 
 func (l *bucketListing) readManifest(ctx context.Context, name string) ([]byte, error) {

@@ -53,13 +53,13 @@ func (b *memoryBucket) snapshot() (objects map[string][]byte, err error) {
 	return objects, err
 }
 
-func (b *memoryBucket) Get(_ context.Context, key string) (io.ReadCloser, int64, error) {
+func (b *memoryBucket) Get(_ context.Context, key string) (Download, error) {
 	objects, err := b.snapshot()
 	data, exists := objects[key]
 	if err == nil && !exists {
 		err = fs.ErrNotExist
 	}
-	return io.NopCloser(bytes.NewReader(data)), int64(len(data)), err
+	return Download{ReadCloser: io.NopCloser(bytes.NewReader(data)), Size: int64(len(data))}, err
 }
 
 func (b *memoryBucket) List(_ context.Context, prefix, _ string) iter.Seq2[Object, error] {

@@ -50,12 +50,12 @@ func (b lyingBucket) List(_ context.Context, prefix, _ string) iter.Seq2[Object,
 	}
 }
 
-func (b lyingBucket) Get(_ context.Context, key string) (io.ReadCloser, int64, error) {
+func (b lyingBucket) Get(_ context.Context, key string) (Download, error) {
 	var number int
 	if _, err := fmt.Sscanf(key, "QM1.qm/=.S%d", &number); err != nil {
-		return nil, 0, fs.ErrNotExist
+		return Download{}, fs.ErrNotExist
 	}
-	return io.NopCloser(b.content(plantedManifest(number))), 1, nil
+	return Download{ReadCloser: io.NopCloser(b.content(plantedManifest(number))), Size: 1}, nil
 }
 
 type endlessReader struct{}

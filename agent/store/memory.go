@@ -2,6 +2,8 @@ package store
 
 import (
 	"context"
+	"os"
+	"path/filepath"
 	"sync"
 )
 
@@ -12,6 +14,8 @@ const maxRememberedBytes = 64 << 20
 type CacheConfig struct {
 	StateDir   string // empty for no cache
 	IsWritable bool
+	// SkipsSamples suits a restore or a verification, which read the copies that they are about.
+	SkipsSamples bool
 }
 
 // Remember returns a context in which listings read each manifest only once, because a run lists a
@@ -23,7 +27,7 @@ func Remember(ctx context.Context, cache CacheConfig) context.Context {
 	if memoryOf(ctx) != nil {
 		return ctx
 	}
-	return context.WithValue(ctx, memoryKey{}, &memory{cache: cache, copies: map[copyKey]listedCopy{}})
+	return context.WithValue(ctx, memoryKey{}, &memory{cache: cache, copies: map[copyKey]listedCopy{}, discarded: map[string]bool{}})
 }
 
 type memoryKey struct{}
@@ -37,9 +41,10 @@ func memoryOf(ctx context.Context) *memory {
 type memory struct {
 	cache CacheConfig
 
-	mu     sync.Mutex
-	copies map[copyKey]listedCopy
-	bytes  int
+	mu        sync.Mutex
+	copies    map[copyKey]listedCopy
+	bytes     int
+	discarded map[string]bool // the names of cache files that this run must not write again
 }
 
 type copyKey struct {
@@ -88,6 +93,23 @@ func (m *memory) forget(s storage, path string) {
 	key := copyKey{s, path}
 	m.bytes -= m.copies[key].weight()
 	delete(m.copies, key)
+}
+
+// discardCache removes the file of a [manifestCache], if the run may write it.
+func (m *memory) discardCache(name string) {
+	if m == nil || !m.cache.IsWritable || m.cache.StateDir == "" {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.discarded[name] = true
+	_ = os.Remove(filepath.Join(m.cache.StateDir, name)) // the caller reports the refusal
+}
+
+func (m *memory) isDiscarded(name string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.discarded[name]
 }
 
 func (c listedCopy) weight() int { return c.textBytes + c.excessBytes }

@@ -3,8 +3,8 @@ package store
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -17,6 +17,7 @@ import (
 	"pgregory.net/rapid"
 
 	"github.com/mqhk/mqhk/core/mq"
+	"github.com/mqhk/mqhk/core/recovery"
 	"github.com/mqhk/mqhk/internal/fsys"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
 )
@@ -161,7 +162,7 @@ type countingBucket struct {
 	reads *atomic.Int64
 }
 
-func (b countingBucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+func (b countingBucket) Get(ctx context.Context, key string) (Download, error) {
 	if strings.HasSuffix(key, manifestSuffix) {
 		b.reads.Add(1)
 	}
@@ -190,8 +191,8 @@ func TestManifestsAreReadOnce(t *testing.T) {
 		{"the next, which must notice decay", inDirectory, true, copies},
 		{"a dry run on a bucket", inBucket, false, copies},
 		{"an apply after it", inBucket, true, copies},
-		{"the next apply, which takes two samples", inBucket, true, 2},
-		{"a dry run after it", inBucket, false, 2},
+		{"the next apply, which takes samples", inBucket, true, samplesPerKey},
+		{"a dry run after it", inBucket, false, samplesPerKey},
 	} {
 		reads.Store(0)
 		ctx := Remember(t.Context(), CacheConfig{StateDir: stateDir, IsWritable: run.isApply})
@@ -206,20 +207,66 @@ func TestManifestsAreReadOnce(t *testing.T) {
 	}
 }
 
-// deniedBucket can be listed, but not read.
-type deniedBucket struct{ Bucket }
-
-func (deniedBucket) Get(context.Context, string) (io.ReadCloser, int64, error) {
-	return nil, 0, fs.ErrPermission
+// refusingBucket lists all objects, but refuses to read those of some extents.
+type refusingBucket struct {
+	Bucket
+	kmsKeys   []string // by the number of the extent
+	isRefused func(number int) bool
 }
 
-func TestCacheHidesNoUnreadableBucket(t *testing.T) {
-	bucket := newMemoryBucket()
-	put(t, newStoreIn(bucket), extent("S0000001.LOG"), Metadata{}, []byte("log"))
-	cache := CacheConfig{StateDir: t.TempDir(), IsWritable: true}
-	describeEntries(Remember(t.Context(), cache), newStoreIn(bucket))
-	got := describeEntries(Remember(t.Context(), cache), newStoreIn(deniedBucket{bucket}))
-	if len(got) != 1 || !strings.Contains(got[0], fs.ErrPermission.Error()) {
-		t.Errorf("got %q, want the refusal", got)
+func (b *refusingBucket) Get(ctx context.Context, key string) (Download, error) {
+	var number int
+	if _, err := fmt.Sscanf(key, "ORDERS.qm/=.S%d", &number); err != nil {
+		return Download{}, err
 	}
+	if b.isRefused(number) {
+		return Download{}, fs.ErrPermission
+	}
+	download, err := b.Bucket.Get(ctx, key)
+	download.KMSKey = b.kmsKeys[number]
+	return download, err
+}
+
+// A run notices at once that the bucket refuses the copies of one KMS key, or a range of copies. After any
+// other refusal that a verification has met, every run notices it.
+func TestCacheHidesNoRefusal(t *testing.T) {
+	const copies = 3 * samplesPerKey
+	objects := newMemoryBucket()
+	var stored []recovery.Copy
+	for i := range copies {
+		stored = append(stored, put(t, newStoreIn(objects), extent(mq.ExtentName(i)), Metadata{}, []byte("log")))
+	}
+	rapid.Check(t, func(rt *rapid.T) {
+		bucket := &refusingBucket{Bucket: objects, kmsKeys: make([]string, copies), isRefused: func(int) bool { return false }}
+		anyCopy := rapid.IntRange(0, copies-1)
+		for _, number := range rapid.SliceOfN(anyCopy, 0, 3).Draw(rt, "copies with another key") {
+			bucket.kmsKeys[number] = rapid.SampledFrom([]string{"old", "older"}).Draw(rt, "key")
+		}
+		repo := newStoreIn(bucket)
+		cache := CacheConfig{StateDir: t.TempDir(), IsWritable: true}
+		isNoticed := func() bool {
+			return strings.Contains(fmt.Sprint(describeEntries(Remember(t.Context(), cache), repo)), fs.ErrPermission.Error())
+		}
+		if isNoticed() {
+			rt.Fatal("the bucket has refused nothing yet")
+		}
+
+		victim := anyCopy.Draw(rt, "victim")
+		switch rapid.SampledFrom([]string{"key", "range", "one copy"}).Draw(rt, "refusal") {
+		case "key":
+			bucket.isRefused = func(number int) bool { return bucket.kmsKeys[number] == bucket.kmsKeys[victim] }
+		case "range":
+			bucket.isRefused = func(number int) bool { return victim <= number && number <= victim+copies/samplesPerKey }
+		default:
+			bucket.isRefused = func(number int) bool { return number == victim }
+			if err := repo.Verify(Remember(t.Context(), cache), stored[victim]); !errors.Is(err, fs.ErrPermission) {
+				rt.Fatalf("Verify returned %v", err)
+			}
+		}
+		for run := range 2 {
+			if !isNoticed() {
+				rt.Fatalf("run %d misses the refusal", run)
+			}
+		}
+	})
 }

@@ -73,7 +73,7 @@ func (b *bucketStorage) isOffline(ctx context.Context, object Object) (bool, err
 	if isOffline, isKnown := b.offline.get(object); isKnown {
 		return isOffline, nil
 	}
-	body, _, err := b.bucket.Get(ctx, object.Key)
+	body, err := b.bucket.Get(ctx, object.Key)
 	if err != nil && (ctx.Err() != nil || errors.Is(err, stall.ErrHung)) { // it says nothing about the object
 		return false, err
 	}

@@ -15,9 +15,9 @@ type coldBucket struct {
 	refusal error
 }
 
-func (b *coldBucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+func (b *coldBucket) Get(ctx context.Context, key string) (Download, error) {
 	if b.refusal != nil && !strings.HasSuffix(key, manifestSuffix) {
-		return nil, 0, b.refusal
+		return Download{}, b.refusal
 	}
 	return b.Bucket.Get(ctx, key)
 }

@@ -314,9 +314,9 @@ func (fileBucket) List(context.Context, string, string) iter.Seq2[store.Object, 
 	return func(func(store.Object, error) bool) {}
 }
 
-func (f fileBucket) Get(_ context.Context, key string) (io.ReadCloser, int64, error) {
+func (f fileBucket) Get(_ context.Context, key string) (store.Download, error) {
 	data, err := os.ReadFile(filepath.Join(f.dir, key))
-	return io.NopCloser(bytes.NewReader(data)), int64(len(data)), err
+	return store.Download{ReadCloser: io.NopCloser(bytes.NewReader(data)), Size: int64(len(data))}, err
 }
 
 func (f fileBucket) PutIf(_ context.Context, key, _ string, data []byte) error {

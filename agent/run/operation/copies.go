@@ -32,7 +32,18 @@ func (f StoreFilter) Selects(ctx context.Context, target mq.Target, name string)
 
 // RememberCopies returns the context for one operation; see [store.Remember]. Only an apply writes the cache.
 func (e Env) RememberCopies(ctx context.Context) context.Context {
-	return store.Remember(ctx, store.CacheConfig{StateDir: e.StateDir, IsWritable: e.Gate.Mode() == connect.Apply})
+	return store.Remember(ctx, e.cacheConfig())
+}
+
+// RememberCopiesForRestore is like [Env.RememberCopies], but does not test whether other copies can be read.
+func (e Env) RememberCopiesForRestore(ctx context.Context) context.Context {
+	config := e.cacheConfig()
+	config.SkipsSamples = true
+	return store.Remember(ctx, config)
+}
+
+func (e Env) cacheConfig() store.CacheConfig {
+	return store.CacheConfig{StateDir: e.StateDir, IsWritable: e.Gate.Mode() == connect.Apply}
 }
 
 // StoresOf returns the sorted names of the stores that a target reads.

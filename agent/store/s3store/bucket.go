@@ -19,6 +19,7 @@ import (
 	"sync"
 
 	"github.com/minio/minio-go/v7"
+	"github.com/minio/minio-go/v7/pkg/encrypt"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/agent/store"
@@ -37,17 +38,18 @@ func (b *bucket) Location() string {
 	return b.config.Endpoint + "/" + b.config.Bucket + "/" + b.config.Prefix
 }
 
-func (b *bucket) Get(ctx context.Context, key string) (io.ReadCloser, int64, error) {
+func (b *bucket) Get(ctx context.Context, key string) (store.Download, error) {
 	ctx, cancel := withRetryLimit(ctx)
-	body, info, _, err := b.client.GetObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.GetObjectOptions{})
+	body, info, header, err := b.client.GetObject(ctx, b.config.Bucket, b.config.Prefix+key, minio.GetObjectOptions{})
 	if err != nil {
 		defer cancel()
-		return nil, 0, b.explain(ctx, err)
+		return store.Download{}, b.explain(ctx, err)
 	}
 	if reply, ok := body.(*replyBody); ok {
 		body = reply.ReadCloser // package store knows how large an object may be
 	}
-	return download{body, func(err error) error { return b.explain(ctx, err) }, cancel}, info.Size, nil
+	body = download{body, func(err error) error { return b.explain(ctx, err) }, cancel}
+	return store.Download{ReadCloser: body, Size: info.Size, KMSKey: header.Get(encrypt.SseKmsKeyID)}, nil
 }
 
 // download is the body of a response.

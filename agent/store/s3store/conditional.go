@@ -198,7 +198,7 @@ func (s *Store) TestWrite(ctx context.Context) (hasConditions bool, err error) {
 
 // discard reads a small object.
 func (b *bucket) discard(ctx context.Context, key string) error {
-	body, _, err := b.Get(ctx, key)
+	body, err := b.Get(ctx, key)
 	if err != nil {
 		return fmt.Errorf("reading the object %s: %w", key, err)
 	}

@@ -107,7 +107,7 @@ func TestRefusedRequests(t *testing.T) {
 			w.WriteHeader(status)
 			fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
 		}).bucket
-		_, _, getErr := b.Get(ctx, "a")
+		_, getErr := b.Get(ctx, "a")
 		for i, err := range []error{getErr, b.Delete(ctx, "a"), b.PutIf(ctx, "a", "1", nil), b.Upload(ctx, "a", "a", 0, func(io.Writer) error { return nil })} {
 			if err == nil || errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("%s, request %d: got %v", code, i, err)

@@ -131,6 +131,25 @@ func TestCephWithKMS(t *testing.T) {
 	assertOnlyCopy(t, server, s, content)
 }
 
+// Amazon S3 names the key in the response (GetObject in its API Reference).
+func TestDownloadNamesKMSKey(t *testing.T) {
+	t.Parallel()
+	const key = "arn:aws:kms:eu-west-1:111122223333:key/1234abcd"
+	b := serve(t, func(w http.ResponseWriter, _ *http.Request) {
+		w.Header().Set("Last-Modified", "Wed, 28 Oct 2026 22:32:00 GMT")
+		w.Header().Set("X-Amz-Server-Side-Encryption-Aws-Kms-Key-Id", key)
+		fmt.Fprint(w, "{}")
+	}).bucket
+	download, err := b.Get(t.Context(), "a")
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer download.Close()
+	if download.KMSKey != key {
+		t.Errorf("got the key %q, want %q", download.KMSKey, key)
+	}
+}
+
 type roundTripFunc func(*http.Request) (*http.Response, error)
 
 func (f roundTripFunc) RoundTrip(r *http.Request) (*http.Response, error) { return f(r) }
