@@ -124,7 +124,10 @@ func dspmq(c *call) int {
 
 func listManagers(c *call) int {
 	err := updateState(c.bin, func(s *state) error {
-		for _, m := range s.Managers {
+		if err := s.loadAll(); err != nil {
+			return err
+		}
+		for _, m := range s.managers {
 			fmt.Fprintf(c.stdout, "%-58sSTATUS(%s) DEFAULT(no) STANDBY(Not permitted) INSTNAME(Installation1) INSTPATH(%s) INSTVER(9.4.0.0)\n",
 				"QMNAME("+m.Name+") ", m.status(), cmp.Or(m.Installation, filepath.Dir(c.bin)))
 		}

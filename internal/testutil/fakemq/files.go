@@ -49,7 +49,7 @@ func (h *Host) Create(m Manager) (Manager, error) {
 		}
 	}
 	return m, updateState(h.Bin, func(s *state) error {
-		s.Managers[m.Name] = &m
+		s.add(&m)
 		return s.writeMQSIni()
 	})
 }
@@ -151,9 +151,12 @@ func (m Manager) oldestAwaitingArchive() (string, error) {
 }
 
 func (s *state) writeMQSIni() error {
+	if err := s.loadAll(); err != nil {
+		return err
+	}
 	var b strings.Builder
 	fmt.Fprintf(&b, "AllQueueManagers:\n   DefaultPrefix=%s\n\n", s.Root)
-	for _, m := range s.Managers {
+	for _, m := range s.managers {
 		b.WriteString(s.stanza(m))
 	}
 	return os.WriteFile(filepath.Join(s.Root, "mqs.ini"), []byte(b.String()), 0o660)

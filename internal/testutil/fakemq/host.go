@@ -1,5 +1,5 @@
 // Package fakemq provides fake MQ commands, such as runmqsc and dspmq, for tests.
-// They operate on a state file and a directory tree, and are symbolic links to a small
+// They operate on state files and a directory tree, and are symbolic links to a small
 // program or to the test binary. A package that uses them calls [Main] first in its
 // TestMain, then [Prepare].
 //
@@ -9,19 +9,14 @@
 package fakemq
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
 	"runtime"
 	"strings"
 	"sync"
-
-	"github.com/gofrs/flock"
 )
 
 // Manager is the state of a fake queue manager.
@@ -85,13 +80,6 @@ type Host struct {
 	Bin  string // contains the commands
 }
 
-// state is the content of the state file.
-type state struct {
-	Root       string
-	Managers   map[string]*Manager
-	Behaviours map[string]Behaviour // by command
-}
-
 // New creates a host without queue managers in root. Its paths contain spaces, to test
 // quoting.
 func New(root string) (*Host, error) {
@@ -100,7 +88,7 @@ func New(root string) (*Host, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, dir := range []string{h.Root, h.Bin} {
+	for _, dir := range []string{h.Root, filepath.Join(h.Bin, managersDir)} {
 		if err := os.MkdirAll(dir, 0o750); err != nil {
 			return nil, err
 		}
@@ -112,7 +100,6 @@ func New(root string) (*Host, error) {
 	}
 	err = updateState(h.Bin, func(s *state) error {
 		s.Root = h.Root
-		s.Managers = map[string]*Manager{}
 		s.Behaviours = map[string]Behaviour{}
 		return s.writeMQSIni()
 	})
@@ -160,49 +147,6 @@ func (h *Host) Manager(name string) (Manager, error) {
 	var found Manager
 	err := h.Change(name, func(m *Manager) { found = *m })
 	return found, err
-}
-
-func (s *state) manager(name string) (*Manager, error) {
-	if m, ok := s.Managers[name]; ok {
-		return m, nil
-	}
-	return nil, fmt.Errorf("no queue manager %q", name)
-}
-
-// updateState reads, modifies and writes the state file under a lock.
-func updateState(bin string, do func(*state) error) (err error) {
-	lock := flock.New(filepath.Join(bin, "state.lock"))
-	if err := lock.Lock(); err != nil {
-		return err
-	}
-	defer func() { err = errors.Join(err, lock.Unlock()) }()
-	file := filepath.Join(bin, "state.json")
-	// The state is empty until [New] writes the file.
-	var s state
-	body, err := os.ReadFile(file)
-	switch {
-	case errors.Is(err, os.ErrNotExist):
-	case err != nil:
-		return err
-	default:
-		if err := json.Unmarshal(body, &s); err != nil {
-			return err
-		}
-	}
-	if err := do(&s); err != nil {
-		return err
-	}
-	updated, err := json.Marshal(s)
-	if err != nil {
-		return err
-	}
-	if bytes.Equal(updated, body) {
-		return nil
-	}
-	if err := os.WriteFile(file+".new", updated, 0o600); err != nil {
-		return err
-	}
-	return os.Rename(file+".new", file)
 }
 
 // helper holds the state of the small program (package prog) that runs the commands; see
