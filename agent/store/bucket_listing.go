@@ -9,8 +9,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// maxConcurrentGets is how many manifests one listing fetches at a time.
-const maxConcurrentGets = 16
+// maxConcurrentGets is how many objects one batch of a listing fetches at a time.
+const maxConcurrentGets = 8
 
 // bucketListing is the [listing] of one directory of a bucket. A listing is not atomic, so
 // it asks the bucket about anything that it lacks.
@@ -18,8 +18,9 @@ type bucketListing struct {
 	storage   *bucketStorage
 	dir, from string
 	objects   map[string]Object
-	manifests map[string][]byte // the last that were prefetched
-	cache     *manifestCache    // nil until a manifest is needed
+
+	mu    sync.Mutex
+	cache *manifestCache // nil until a manifest is needed
 }
 
 // state is zero if the server gives objects no version.
@@ -38,22 +39,28 @@ func (l *bucketListing) states(_ context.Context, names []string) ([]fileState, 
 	return states, nil
 }
 
-func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
+// cached returns the named manifests that the cache has, and those that are worth fetching together.
+func (l *bucketListing) cached(ctx context.Context, names []string) (manifests map[string][]byte, missing []Object) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
 	if l.cache == nil && len(names) > 0 {
 		l.cache = loadManifestCache(memoryOf(ctx), cacheName(l.storage.bucket.Location(), l.dir))
 		l.cache.chooseSamples(l.objects)
 	}
-	l.manifests = make(map[string][]byte, len(names))
-	var missing []Object
+	manifests = make(map[string][]byte, len(names))
 	for _, name := range names {
 		object, isListed := l.objects[name]
 		if text := l.cache.get(object); text != nil && !l.cache.samples[name] {
-			l.manifests[name] = text
+			manifests[name] = text
 		} else if isListed && object.Size <= maxPrefetchBytes {
 			missing = append(missing, object)
 		}
 	}
-	var mu sync.Mutex
+	return manifests, missing
+}
+
+func (l *bucketListing) prefetch(ctx context.Context, names []string) (map[string][]byte, error) {
+	manifests, missing := l.cached(ctx, names)
 	group, ctx := errgroup.WithContext(ctx)
 	group.SetLimit(maxConcurrentGets)
 	for _, object := range missing {
@@ -65,14 +72,15 @@ func (l *bucketListing) prefetch(ctx context.Context, names []string) error {
 			if err != nil {
 				return err
 			}
-			mu.Lock()
-			defer mu.Unlock()
-			l.manifests[object.Key] = text
+			l.mu.Lock()
+			defer l.mu.Unlock()
+			manifests[object.Key] = text
 			l.cache.add(object, text, kmsKey)
 			return nil
 		})
 	}
-	return group.Wait()
+	err := group.Wait()
+	return manifests, err
 }
 
 func (l *bucketListing) fetch(ctx context.Context, key string) (text []byte, kmsKey string, err error) {
@@ -85,9 +93,6 @@ func (l *bucketListing) fetch(ctx context.Context, key string) (text []byte, kms
 }
 
 func (l *bucketListing) readManifest(ctx context.Context, name string) ([]byte, error) {
-	if text := l.manifests[name]; text != nil {
-		return text, nil
-	}
 	return l.storage.readManifest(ctx, name)
 }
 

@@ -17,8 +17,7 @@ const groupTime = 20 * time.Millisecond
 // directoryListing is the [listing] of one queue manager's directory.
 type directoryListing struct {
 	*directory
-	dir       string
-	manifests map[string][]byte // the last that were prefetched
+	dir string
 }
 
 // inGroups calls lookUpSome until it has returned a result for each name. A call handles at least one
@@ -59,7 +58,7 @@ func (l *directoryListing) states(ctx context.Context, names []string) ([]fileSt
 }
 
 // prefetch leaves a manifest that is large or unreadable to readManifest.
-func (l *directoryListing) prefetch(ctx context.Context, names []string) error {
+func (l *directoryListing) prefetch(ctx context.Context, names []string) (map[string][]byte, error) {
 	texts, err := inGroups(ctx, l.directory, names, func(names []string, hasTime func() bool) [][]byte {
 		texts := make([][]byte, len(names))
 		for i, name := range names {
@@ -70,11 +69,11 @@ func (l *directoryListing) prefetch(ctx context.Context, names []string) error {
 		}
 		return texts
 	})
-	l.manifests = make(map[string][]byte, len(texts))
+	manifests := make(map[string][]byte, len(texts))
 	for i, text := range texts {
-		l.manifests[names[i]] = text
+		manifests[names[i]] = text
 	}
-	return err
+	return manifests, err
 }
 
 func readSmallManifest(files fsys.FS, name string) []byte {
@@ -91,13 +90,6 @@ func readSmallManifest(files fsys.FS, name string) []byte {
 		return nil
 	}
 	return text
-}
-
-func (l *directoryListing) readManifest(ctx context.Context, name string) ([]byte, error) {
-	if text := l.manifests[name]; text != nil {
-		return text, nil
-	}
-	return l.directory.readManifest(ctx, name)
 }
 
 func (*directoryListing) findOffline(context.Context, []string) (map[string]bool, error) {

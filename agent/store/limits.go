@@ -25,7 +25,8 @@ const (
 	maxNameBytes     = 32 << 20
 	maxListErrors    = 100
 	maxListingTime   = 30 * time.Minute
-	listBatch        = 128      // manifests that are fetched, and compared with the ledger, at a time
+	listBatch        = 128 // manifests that are fetched, and compared with the ledger, at a time
+	parallelBatches  = 4
 	maxPrefetchBytes = 64 << 10 // a larger manifest is read alone
 	// Manifests without a valid HMAC may together exceed the usual size by maxExcessBytes.
 	usualManifestBytes = 2 << 10

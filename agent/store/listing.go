@@ -7,7 +7,10 @@ import (
 	"iter"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"time"
+
+	"golang.org/x/sync/errgroup"
 
 	"github.com/mqhk/mqhk/agent/internal/stall"
 	"github.com/mqhk/mqhk/core/recovery"
@@ -115,64 +118,91 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 	}
 	defer files.end()
 	reader := manifestReader{storage: r.storage, files: files, dir: dir, keys: r.keys, memory: memoryOf(ctx)}
-	var entries []Entry
-	for batch := range slices.Chunk(names, listBatch) {
-		entries, err = r.appendEntries(listCtx, entries[:0], &reader, batch)
+	var errs []error
+	var omittedErrs int
+	for part := range slices.Chunk(names, listBatch*parallelBatches) {
+		batches, err := r.listBatches(listCtx, &reader, part)
 		if err != nil {
 			return fail(err)
 		}
-		for _, entry := range entries {
-			if !yield(entry, nil) {
-				return false
+		for _, batch := range batches {
+			for _, entry := range batch.entries {
+				if !yield(entry, nil) {
+					return false
+				}
 			}
+			reported := min(len(batch.errs), maxListErrors-len(errs))
+			errs = append(errs, batch.errs[:reported]...)
+			omittedErrs += len(batch.errs) - reported
 		}
 	}
-	for _, err := range reader.errs {
+	for _, err := range errs {
 		if !yield(Entry{}, fmt.Errorf("store %s: %w", r.name, err)) {
 			return false
 		}
 	}
-	if reader.omittedErrs > 0 {
-		return fail(fmt.Errorf("%w in %d more files", ErrBadManifest, reader.omittedErrs))
+	if omittedErrs > 0 {
+		return fail(fmt.Errorf("%w in %d more files", ErrBadManifest, omittedErrs))
 	}
 	return true
 }
 
-// appendEntries appends the entries of the named manifests that can be read. An error ends the listing.
-func (r *Repository) appendEntries(ctx context.Context, entries []Entry, reader *manifestReader, names []string) ([]Entry, error) {
-	err := stall.Do(ctx, r.listing(), func(ctx context.Context) error {
-		copies, err := reader.readBatch(ctx, names)
-		if err != nil {
-			return err
+// listedBatch is the result for at most listBatch manifests.
+type listedBatch struct {
+	entries []Entry
+	errs    []error // of the manifests that cannot be read
+}
+
+// listBatches reads the named manifests, all batches at the same time. An error ends the listing.
+func (r *Repository) listBatches(ctx context.Context, reader *manifestReader, names []string) ([]listedBatch, error) {
+	chunks := slices.Collect(slices.Chunk(names, listBatch))
+	batches := make([]listedBatch, len(chunks))
+	group, ctx := errgroup.WithContext(ctx)
+	for i, chunk := range chunks {
+		group.Go(func() error {
+			return stall.Do(ctx, r.listing(), func(ctx context.Context) error {
+				copies, errs, err := reader.readBatch(ctx, chunk)
+				if err != nil {
+					return err
+				}
+				entries, err := r.entriesOf(ctx, reader, copies)
+				batches[i] = listedBatch{entries, errs}
+				return err
+			})
+		})
+	}
+	err := group.Wait()
+	return batches, err
+}
+
+func (r *Repository) entriesOf(ctx context.Context, reader *manifestReader, copies []listedCopy) ([]Entry, error) {
+	var unconfirmed []*checkedManifest // the ledger may have got their checksums meanwhile
+	contents := make([]string, len(copies))
+	for i, c := range copies {
+		contents[i] = c.content
+		if c.manifest.ledger != Confirmed {
+			copies[i].manifest = new(*c.manifest)
+			unconfirmed = append(unconfirmed, copies[i].manifest)
 		}
-		var unconfirmed []*checkedManifest // the ledger may have got their checksums meanwhile
-		contents := make([]string, len(copies))
-		for i, c := range copies {
-			contents[i] = c.content
-			if c.manifest.ledger != Confirmed {
-				copies[i].manifest = new(*c.manifest)
-				unconfirmed = append(unconfirmed, copies[i].manifest)
-			}
+	}
+	if err := r.compareWithLedger(ctx, unconfirmed...); err != nil {
+		return nil, err
+	}
+	offline, err := reader.files.findOffline(ctx, contents)
+	if err != nil {
+		return nil, err
+	}
+	entries := make([]Entry, len(copies))
+	for i := range copies {
+		entry := r.newEntry(ctx, reader.files, &copies[i])
+		entry.Copy.Offline = offline[contents[i]]
+		if errors.Is(entry.Problem, stall.ErrHung) { // it says nothing about the copy
+			return nil, entry.Problem
 		}
-		if err := r.compareWithLedger(ctx, unconfirmed...); err != nil {
-			return err
-		}
-		offline, err := reader.files.findOffline(ctx, contents)
-		if err != nil {
-			return err
-		}
-		for i := range copies {
-			entry := r.newEntry(ctx, reader.files, &copies[i])
-			entry.Copy.Offline = offline[contents[i]]
-			if errors.Is(entry.Problem, stall.ErrHung) { // it says nothing about the copy
-				return entry.Problem
-			}
-			entries = append(entries, entry)
-		}
-		reader.memory.keep(r.storage, copies)
-		return nil
-	})
-	return entries, err
+		entries[i] = entry
+	}
+	reader.memory.keep(r.storage, copies)
+	return entries, nil
 }
 
 // listedCopy is what a listing has learnt about a copy.
@@ -186,7 +216,8 @@ type listedCopy struct {
 	hasContent  bool   // this run has opened the content, and it still has the right size
 }
 
-// manifestReader reads the manifests of one directory, within the limits of a listing.
+// manifestReader reads the manifests of one directory, within the limits of a listing. It is safe
+// for concurrent use.
 type manifestReader struct {
 	storage storage
 	files   listing
@@ -194,19 +225,17 @@ type manifestReader struct {
 	keys    *Keys
 	memory  *memory // may be nil
 
-	excessBytes int
-	errs        []error // of single manifests
-	omittedErrs int
+	excessBytes atomic.Int64
 }
 
-// readBatch returns the readable ones of the named manifests. An error ends the listing.
-func (r *manifestReader) readBatch(ctx context.Context, names []string) ([]listedCopy, error) {
+// readBatch returns the readable ones of the named manifests, and errs for the others. err ends the listing.
+func (r *manifestReader) readBatch(ctx context.Context, names []string) (copies []listedCopy, errs []error, err error) {
 	batch := make([]listedCopy, len(names))
 	for i, name := range names {
 		batch[i].path = r.dir + "/" + name
 	}
 	if err := r.recall(ctx, batch); err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	var unread []string
 	for _, c := range batch {
@@ -214,32 +243,45 @@ func (r *manifestReader) readBatch(ctx context.Context, names []string) ([]liste
 			unread = append(unread, c.path)
 		}
 	}
-	if err := r.files.prefetch(ctx, unread); err != nil {
-		return nil, err
+	texts, err := r.files.prefetch(ctx, unread)
+	if err != nil {
+		return nil, nil, err
 	}
-	copies := batch[:0]
+	files := prefetched{r.files, texts}
+	copies = batch[:0]
 	for _, c := range batch {
 		var err error
 		if c.manifest == nil {
-			err = r.read(ctx, &c)
+			err = r.read(ctx, files, &c)
 		}
 		if err == nil {
 			err = r.count(c)
 		}
 		switch {
 		case ctx.Err() != nil:
-			return nil, ctx.Err()
+			return nil, nil, ctx.Err()
 		case errors.Is(err, stall.ErrHung):
-			return nil, err
+			return nil, nil, err
 		case err == nil:
 			copies = append(copies, c)
-		case len(r.errs) < maxListErrors:
-			r.errs = append(r.errs, &ManifestError{c.path, err})
 		default:
-			r.omittedErrs++
+			errs = append(errs, &ManifestError{c.path, err})
 		}
 	}
-	return copies, nil
+	return copies, errs, nil
+}
+
+// prefetched is an index that already has the texts of some manifests.
+type prefetched struct {
+	index
+	texts map[string][]byte
+}
+
+func (p prefetched) readManifest(ctx context.Context, name string) ([]byte, error) {
+	if text := p.texts[name]; text != nil {
+		return text, nil
+	}
+	return p.index.readManifest(ctx, name)
 }
 
 // recall fills in the copies that this run has already read, if their manifests are unchanged.
@@ -276,16 +318,16 @@ func (r *manifestReader) recall(ctx context.Context, batch []listedCopy) error {
 	return nil
 }
 
-func (r *manifestReader) isFull() bool { return r.excessBytes > maxExcessBytes }
+func (r *manifestReader) isFull() bool { return r.excessBytes.Load() > maxExcessBytes }
 
 // read still reads the usual manifests after too many large ones, so that a restore finds them.
-func (r *manifestReader) read(ctx context.Context, c *listedCopy) error {
+func (r *manifestReader) read(ctx context.Context, files index, c *listedCopy) error {
 	if r.isFull() {
-		if size, err := r.files.size(ctx, c.path); err == nil && size > 4*usualManifestBytes { // leaves room for post-quantum keys
+		if size, err := files.size(ctx, c.path); err == nil && size > 4*usualManifestBytes { // leaves room for post-quantum keys
 			return fmt.Errorf("%s: %w", shorten(c.path), errTooManyLarge)
 		}
 	}
-	m, text, err := loadManifest(ctx, r.files, c.path, r.keys)
+	m, text, err := loadManifest(ctx, files, c.path, r.keys)
 	if m.mac != macValid {
 		c.excessBytes = excessBytes(text, m.Manifest)
 	}
@@ -306,7 +348,7 @@ func (r *manifestReader) count(c listedCopy) error {
 	if r.isFull() && c.excessBytes > 0 {
 		return fmt.Errorf("%s: %w", shorten(c.path), errTooManyLarge)
 	}
-	r.excessBytes += c.excessBytes
+	r.excessBytes.Add(int64(c.excessBytes))
 	return nil
 }
 

@@ -45,13 +45,13 @@ type index interface {
 	size(ctx context.Context, name string) (int64, error)
 }
 
-// listing is the index of one directory.
+// listing is the index of one directory. It is safe for concurrent use, except for end.
 type listing interface {
 	index
 	// states returns the state of each named file, without reading it.
 	states(ctx context.Context, names []string) ([]fileState, error)
-	// prefetch announces the manifests that are read next.
-	prefetch(ctx context.Context, names []string) error
+	// prefetch returns the texts of those named manifests that are quicker to read together.
+	prefetch(ctx context.Context, names []string) (map[string][]byte, error)
 	// findOffline reports for which of the named files a read would fail with ErrOffline.
 	findOffline(ctx context.Context, names []string) (map[string]bool, error)
 	// end is called after the last read.

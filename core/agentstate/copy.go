@@ -11,10 +11,11 @@ import (
 	"github.com/mqhk/mqhk/core/recovery"
 )
 
+var copyColumns = []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "FIRST", "LAST", "BYTES", "SHA256", "VERIFIED", "INCARNATION", "OFFLINE"}
+
 // EncodeCopies returns the response to a STORE query for manifests.
 func EncodeCopies(copies iter.Seq[recovery.Copy]) []byte {
-	columns := []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "FIRST", "LAST", "BYTES", "SHA256", "VERIFIED", "INCARNATION", "OFFLINE"}
-	return encodeTable(columns, copies, func(c recovery.Copy) []string {
+	return encodeTable(copyColumns, copies, func(c recovery.Copy) []string {
 		return []string{
 			c.Store, c.Segment.QueueManager, c.Segment.Library, c.Segment.Name, c.Opened, c.Closed, c.From, c.To,
 			strconv.FormatInt(c.Bytes, 10), c.SHA256, yesOrNo(c.Verified), c.Incarnation, yesOrNo(c.Offline),
@@ -36,15 +37,18 @@ func DecodeCopies(queueManager string, body []byte, checkName func(recovery.Segm
 	if err != nil {
 		return nil, []error{err}
 	}
-	rows := table.Rows()
-	copies = slices.Grow(copies, len(rows))
-	for _, row := range rows {
-		if manager, ok := row.Get("QUEUE_MANAGER"); ok && manager != queueManager {
+	hasManagers := table.Has("QUEUE_MANAGER")
+	copies = slices.Grow(copies, table.Len())
+	for line, cells := range table.Cells(copyColumns...) {
+		manager := cells[1]
+		if !hasManagers {
+			cells[1] = queueManager
+		} else if manager != "" && manager != queueManager {
 			continue
 		}
-		c, err := decodeCopy(queueManager, row, checkName)
+		c, err := decodeCopy(cells, checkName)
 		if err != nil {
-			problems = append(problems, fmt.Errorf("manifest in line %d: %w", row.Line, err))
+			problems = append(problems, fmt.Errorf("manifest in line %d: %w", line, err))
 			continue
 		}
 		copies = append(copies, c)
@@ -52,24 +56,24 @@ func DecodeCopies(queueManager string, body []byte, checkName func(recovery.Segm
 	return copies, problems
 }
 
-func decodeCopy(queueManager string, row mq.Row, checkName func(recovery.SegmentID) error) (recovery.Copy, error) {
-	verified := row.Text("VERIFIED")
+// decodeCopy takes the cells in the order of copyColumns.
+func decodeCopy(cells []string, checkName func(recovery.SegmentID) error) (recovery.Copy, error) {
 	c := recovery.Copy{
-		Segment:     recovery.SegmentID{QueueManager: queueManager, Library: row.Text("LIBRARY"), Name: row.Text("SEGMENT")},
-		Store:       row.Text("STORE"),
-		Opened:      row.Text("OPENED"),
-		Closed:      row.Text("CLOSED"),
-		From:        row.Text("FIRST"),
-		To:          row.Text("LAST"),
-		SHA256:      row.Text("SHA256"),
-		Verified:    strings.EqualFold(verified, "YES") || verified == "1",
-		Incarnation: row.Text("INCARNATION"),
-		Offline:     strings.EqualFold(row.Text("OFFLINE"), "YES"),
+		Store:       cells[0],
+		Segment:     recovery.SegmentID{QueueManager: cells[1], Library: cells[2], Name: cells[3]},
+		Opened:      cells[4],
+		Closed:      cells[5],
+		From:        cells[6],
+		To:          cells[7],
+		SHA256:      cells[9],
+		Verified:    strings.EqualFold(cells[10], "YES") || cells[10] == "1",
+		Incarnation: cells[11],
+		Offline:     strings.EqualFold(cells[12], "YES"),
 	}
 	if err := checkName(c.Segment); err != nil {
 		return c, err
 	}
-	if !row.Is("QUEUE_MANAGER", queueManager) {
+	if c.Segment.QueueManager == "" {
 		return c, fmt.Errorf("%s has no queue manager", c.Segment)
 	}
 	if c.Store == "" {
@@ -81,7 +85,7 @@ func decodeCopy(queueManager string, row mq.Row, checkName func(recovery.Segment
 	if _, err := mq.ParseTimestamp(c.Closed); err != nil {
 		return c, err
 	}
-	size, err := mq.ReadNumber(row, "BYTES")
+	size, err := mq.ParseNumber("BYTES", cells[8])
 	c.Bytes = int64(min(size, 1<<62)) // capped so that it fits in an int64
 	return c, err
 }

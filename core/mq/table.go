@@ -66,6 +66,9 @@ func (t *Table) Cells(columns ...string) iter.Seq2[int, []string] {
 	}
 }
 
+// Len returns the number of rows.
+func (t *Table) Len() int { return len(t.rows) }
+
 // Has reports whether the table has the column, under its long name or its short system
 // name (see systemNames).
 func (t *Table) Has(column string) bool {
@@ -166,8 +169,12 @@ func (e *MissingColumnsError) Error() string {
 // ReadNumber parses a cell as an unsigned integer. It returns 0 if the cell is null or
 // the column is missing, and accepts the zero fraction that DECIMAL columns print.
 func ReadNumber(row Row, column string) (uint64, error) {
-	text, ok := row.Get(column)
-	if !ok {
+	return ParseNumber(column, row.Text(column))
+}
+
+// ParseNumber is like [ReadNumber] for the text of a cell.
+func ParseNumber(column, text string) (uint64, error) {
+	if text == "" {
 		return 0, nil
 	}
 	integer, fraction, _ := strings.Cut(text, ".")
