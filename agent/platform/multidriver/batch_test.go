@@ -205,3 +205,22 @@ func TestWriterReadsOldStatusAgain(t *testing.T) {
 		}
 	})
 }
+
+type hungExecutor struct{}
+
+func (hungExecutor) Run(ctx context.Context, _ []string, _ io.Reader) (connect.ExecResult, error) {
+	<-ctx.Done()
+	return connect.ExecResult{}, ctx.Err()
+}
+
+// A hold must reach mqhk.json even if the queue manager hangs, because a failover may follow.
+func TestHungManagerLeavesTimeForTheLog(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		_, w := newFaultyHost()
+		w.host.Exec = hungExecutor{}
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+		defer cancel()
+		_, err := w.openLogDir(ctx, "QM1")
+		must(t, err)
+	})
+}

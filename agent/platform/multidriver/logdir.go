@@ -40,7 +40,9 @@ func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir,
 	}
 	// Waiting again for a queue manager that hangs would leave no time for the caller's work.
 	if latest := s.latestStatus(queueManager); time.Since(latest.received) > maxStatusAge && time.Since(latest.timedOut) > maxStatusAge {
-		_, _ = s.refreshStatus(ctx, queueManager) // on failure, qm.ini is used
+		statusCtx, cancel := withHalfTheTime(ctx)
+		_, _ = s.refreshStatus(statusCtx, queueManager) // on failure, qm.ini is used
+		cancel()
 	}
 	if err := ctx.Err(); err != nil {
 		return nil, err
@@ -65,6 +67,15 @@ func (s *session) openLogDir(ctx context.Context, queueManager string) (*logDir,
 		return nil, errors.Join(err, dir.Close())
 	}
 	return &logDir{Dir: dir, path: dirPath, settings: settings}, nil
+}
+
+// withHalfTheTime returns a context that ends halfway to the deadline of ctx, if that has one.
+func withHalfTheTime(ctx context.Context) (context.Context, context.CancelFunc) {
+	deadline, ok := ctx.Deadline()
+	if !ok {
+		return context.WithCancel(ctx)
+	}
+	return context.WithTimeout(ctx, time.Until(deadline)/2)
 }
 
 // sameLog reports whether two paths denote the same log. It resolves symbolic links if
