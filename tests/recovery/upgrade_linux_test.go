@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -28,7 +29,7 @@ import (
 const upgradeSite = "/tmp/mqhk-upgrade"
 
 // upgradeScripts has the scripts for each archive in testdata/upgrade. A released version has written
-// each archive, so none is ever changed or removed. Only the newest site needs the script "plugins".
+// each archive, so none is ever changed or removed. Only the site of the previous version needs the script "plugins".
 var upgradeScripts = map[string][]string{
 	"site-0.1.0":       {"site", "reading", "adoption", "full_disk"},
 	"site-0.1.0-long":  {"site", "reading"},
@@ -39,6 +40,7 @@ var upgradeScripts = map[string][]string{
 	"site-0.4.0":       {"site", "reading", "alarm", "window"},
 	"site-0.5.0":       {"site", "reading", "alarm", "window"},
 	"site-0.6.0":       {"site", "reading", "alarm", "window", "full_disk", "plugins"},
+	"site-0.7.0":       {"site", "reading", "alarm", "window", "promises"},
 
 	"postgresql-0.1.0": {"postgresql"},
 	"postgresql-0.2.0": {"postgresql"},
@@ -46,6 +48,7 @@ var upgradeScripts = map[string][]string{
 	"postgresql-0.4.0": {"postgresql"},
 	"postgresql-0.5.0": {"postgresql"},
 	"postgresql-0.6.0": {"postgresql"},
+	"postgresql-0.7.0": {"postgresql"},
 
 	"transcripts-0.1.0": {"transcripts", "collector"},
 	"transcripts-0.2.0": {"transcripts"},
@@ -53,7 +56,11 @@ var upgradeScripts = map[string][]string{
 	"transcripts-0.4.0": {"transcripts"},
 	"transcripts-0.5.0": {"transcripts"},
 	"transcripts-0.6.0": {"transcripts"},
+	"transcripts-0.7.0": {"transcripts"},
 }
+
+// currentLedgers matches the archives whose ledger needs no migration. The others meet the condition "migrates".
+var currentLedgers = regexp.MustCompile(`-0\.7\.0$`)
 
 func TestUpgrade(t *testing.T) {
 	testrun.Integration(t)
@@ -69,12 +76,18 @@ func TestUpgrade(t *testing.T) {
 	params := upgradeParams(t, fixtures)
 	for _, name := range slices.Sorted(maps.Keys(upgradeScripts)) {
 		t.Run(name, func(t *testing.T) {
-			if strings.HasPrefix(name, "postgresql-") && name != "postgresql-0.1.0" && name != "postgresql-0.6.0" {
+			if version, ok := strings.CutPrefix(name, "postgresql-"); ok && !slices.Contains([]string{"0.1.0", "0.6.0", "0.7.0"}, version) {
 				testrun.NightlyOnly(t, "the site of this version has the same migrations on SQLite")
 			}
 			withArchive := params
 			for _, script := range upgradeScripts[name] {
 				withArchive.Files = append(withArchive.Files, filepath.Join(fixtures, script+".txtar"))
+			}
+			withArchive.Condition = func(condition string) (bool, error) {
+				if condition == "migrates" {
+					return !currentLedgers.MatchString(name), nil
+				}
+				return params.Condition(condition)
 			}
 			// The long sites have more log before their hold.
 			held := 3

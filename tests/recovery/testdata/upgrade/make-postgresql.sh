@@ -16,10 +16,6 @@ trap 'rm -rf /tmp/mqhk-upgrade' EXIT
 cd /tmp/mqhk-upgrade
 export MQHK_STATE=state
 
-case $version in
-0.1.0 | 0.2.0) window=min_age ;;
-*) window=recovery_window ;;
-esac
 mkdir mqhk.d
 cat >mqhk.d/policy.hcl <<END
 ledger {
@@ -33,9 +29,10 @@ store "vault" {
 }
 
 policy "extents" {
-  extends = "aggressive"
-  mode    = "apply"
-  targets = ["QM1"]
+  extends         = "aggressive"
+  mode            = "apply"
+  targets         = ["QM1"]
+  recovery_window = "0s"
 }
 
 policy "receivers" {
@@ -44,7 +41,7 @@ policy "receivers" {
   targets = ["ORDERS"]
 
   task "journal" "receivers" {
-    $window = "2h"
+    recovery_window = "2h"
   }
 }
 
@@ -60,6 +57,7 @@ mqhk sim init QSG1 --platform zos --members QM01,QM02 --backup-member QMBK --log
 mqhk sim workload ORDERS quiet
 mqhk sim mqsc QMBK 'BACKUP CFSTRUCT(*)'
 mqhk sim advance 5m
+mqhk run || [ $? = 3 ] # it misses the note, which needs a run
 mqhk note pageset-backup QSG1
 mqhk run
 

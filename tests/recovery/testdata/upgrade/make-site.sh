@@ -4,8 +4,8 @@
 #   bash make-site.sh /PATH/TO/PROGRAM /PATH/TO/ITS/CHECKOUT
 #
 # The versions are these commits: 0.1.0 b8d4b5de, 0.2.0 b8362dd5, 0.3.0 0f2db2db, 0.4.0 aa0e2d13,
-# 0.5.0 3b511e69 and 0.6.0 1be7bd26. The sites before 0.4.0 come from this script as it was in commit
-# 5049ce36, and the long ones as it was in cd0e68ab. Both 0.1.0 and 0.3.0 have used site-0.1.0-0.3.0.
+# 0.5.0 3b511e69 and 0.6.0 1be7bd26. Each site comes from this script as it was in the commit that added
+# the archive. Both 0.1.0 and 0.3.0 have used site-0.1.0-0.3.0.
 set -euo pipefail
 umask 077
 program=$1
@@ -28,8 +28,9 @@ store "vault" {
 }
 
 policy "nightly" {
-  extends = "fast-startup"
-  mode    = "apply"
+  extends         = "fast-startup"
+  mode            = "apply"
+  recovery_window = "0s"
 
   task "archive" "extents" {
     config {
@@ -88,6 +89,42 @@ END
   mv saved ibmi
 )
 
+# A third site, with a promise of four hours. Its first extents are kept for a reported backup, and
+# the later ones for the promise.
+make_promises() (
+  mkdir -p promises/mqhk.d
+  cd promises
+  cat >mqhk.d/policy.hcl <<'END'
+policy "nightly" {
+  extends         = "conservative"
+  mode            = "apply"
+  recovery_window = "4h"
+}
+END
+  mqhk sim init QM2 --platform multiplatforms --pages 64 --primaries 20 --configure --no-sync
+  mqhk run
+  for hour in 1 2 3 4 5 6 7; do
+    mqhk sim workload QM2 office
+    mqhk sim advance 15m
+    mqhk sim workload QM2 stop
+    mqhk sim advance 45m
+    mqhk sim control -- rcdmqimg -m QM2 -t all '*'
+    mqhk run --apply
+    [ $hour != 2 ] || mqhk note backup-done QM2 --started 2026-01-05T07:59:00Z
+  done
+  oldest_extent >kept-for-backup.txt
+
+  # Find the oldest extent that this version keeps without the note, and then undo that run.
+  cp -a . ../saved
+  mqhk note end QM2 "$(mqhk note list | awk '/backup-done/ { print $1 }')"
+  mqhk run --apply
+  oldest_extent >../saved/kept-for-promise.txt
+  cd ..
+  rm -r promises
+  mv saved promises
+)
+
+oldest_extent() { find estate -name 'S*.LOG' | sort | sed -n 1p; }
 list_receivers() { find estate -name '*.JRNRCV' | sort; }
 
 # A script, a locked plugin that speaks the protocol without the SDK, and the source of a Go plugin.
@@ -125,6 +162,7 @@ cd /tmp/mqhk-upgrade
 export MQHK_STATE=state
 make_queue_manager
 make_window
+make_promises
 make_plugins
 
 # The ledger has an open alarm whose cause has gone.

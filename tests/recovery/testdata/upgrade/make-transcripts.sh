@@ -24,6 +24,7 @@ mqhk sim mqsc QMBK 'BACKUP CFSTRUCT(*)'
 mqhk sim advance 30m
 mqhk sim mqsc QMBK 'BACKUP CFSTRUCT(*)'
 mqhk sim advance 5m
+mqhk run --policy conservative --target QSG1 || [ $? = 3 ] # it misses the note, which needs a run
 mqhk note pageset-backup QSG1
 for target in QM1 ORDERS QSG1; do
   mqhk target record --target $target -o $target.mqt

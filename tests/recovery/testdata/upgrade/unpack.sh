@@ -6,5 +6,5 @@ find . -path '*/mqhk.d/policy.hcl' | while read -r policy; do
   sed -i 's/min_age/recovery_window/' "$policy"
   grep -q 'mode *= "apply"' "$policy" || sed -i '/extends/a\  mode = "apply"' "$policy"
   # A window in a task overrides this one.
-  grep -q 'recovery_window = "0s"' "$policy" || sed -i '/extends/a\  recovery_window = "0s"' "$policy"
+  grep -q '^  recovery_window ' "$policy" || sed -i '/extends/a\  recovery_window = "0s"' "$policy"
 done

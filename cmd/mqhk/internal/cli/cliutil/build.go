@@ -16,7 +16,7 @@ type Build struct {
 }
 
 // latestVersion is the newest version in CHANGELOG.md.
-const latestVersion = "0.6.0"
+const latestVersion = "0.7.0"
 
 // Version returns release if it is set, or else the version of the source code.
 func Version(release string) string { return cmp.Or(release, latestVersion) }
