@@ -133,9 +133,9 @@ func (s *Session) VerifyCopies(ctx context.Context, only string) (storeadmin.Cop
 	return list, err
 }
 
-// forVerification lets a verification discard the cached manifests of a bucket that refuses a copy.
+// forVerification lets a verification use the cached manifests of a bucket, and discard them if it refuses a copy.
 func (s *Session) forVerification(ctx context.Context) context.Context {
-	return store.Remember(ctx, store.CacheConfig{StateDir: s.dirForCache(s.state.Ledger), IsWritable: true, SkipsSamples: true})
+	return store.Remember(ctx, store.CacheConfig{StateDir: s.dirForCache(s.state.Ledger), IsWritable: true, ReadsCopies: true})
 }
 
 // verificationResult returns the result of a verification of all stores, or of only one.

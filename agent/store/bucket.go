@@ -24,7 +24,7 @@ type Bucket interface {
 	// Location returns the address of the store's root, for messages.
 	Location() string
 	// Get opens an object. If the object does not exist, the error wraps fs.ErrNotExist.
-	// If it must be retrieved first, the error wraps ErrOffline.
+	// If it must be retrieved first, the error wraps ErrOffline; see also ErrRefused.
 	Get(ctx context.Context, key string) (Download, error)
 	// List yields the objects whose keys begin with prefix. Keys with a further slash are
 	// yielded once, up to and including that slash. List ends after an error. It may
@@ -51,6 +51,9 @@ type Object struct {
 	// MayBeOffline means that the storage class may require a retrieval before Get works.
 	MayBeOffline bool
 }
+
+// ErrRefused reports that a bucket denies a request, for lack of a permission or of a KMS key. It may allow others.
+var ErrRefused = errors.New("refused")
 
 // Download is an open object of a [Bucket].
 type Download struct {
@@ -86,7 +89,7 @@ func (b *bucketStorage) open(ctx context.Context, name string) (storedFile, erro
 // no later run takes the directory for readable without reading it.
 func (b *bucketStorage) get(ctx context.Context, key string) (Download, error) {
 	download, err := b.bucket.Get(ctx, key)
-	if err != nil && ctx.Err() == nil && !errors.Is(err, fs.ErrNotExist) && !errors.Is(err, ErrOffline) {
+	if errors.Is(err, ErrRefused) {
 		memoryOf(ctx).discardCache(cacheName(b.bucket.Location(), path.Dir(key)))
 	}
 	return download, err

@@ -19,7 +19,7 @@ type bucketListing struct {
 	dir, from string
 	objects   map[string]Object
 
-	mu    sync.Mutex
+	mu    sync.Mutex     // guards the cache, and the results of prefetch
 	cache *manifestCache // nil until a manifest is needed
 }
 
@@ -68,6 +68,9 @@ func (l *bucketListing) prefetch(ctx context.Context, names []string) (map[strin
 			text, kmsKey, err := l.fetch(ctx, object.Key)
 			if errors.Is(err, fs.ErrNotExist) || errors.Is(err, ErrBadManifest) || errors.Is(err, ErrOffline) || len(text) > maxPrefetchBytes {
 				return nil // read again, and reported, in its turn
+			}
+			if errors.Is(err, ErrRefused) && memoryOf(ctx).readsCopies() {
+				return nil // likewise
 			}
 			if err != nil {
 				return err

@@ -25,8 +25,8 @@ const (
 	maxNameBytes     = 32 << 20
 	maxListErrors    = 100
 	maxListingTime   = 30 * time.Minute
-	listBatch        = 128 // manifests that are fetched, and compared with the ledger, at a time
-	parallelBatches  = 4
+	listBatch        = 128      // manifests that are fetched, and compared with the ledger, at a time
+	parallelBatches  = 4        // batches that are read at the same time
 	maxPrefetchBytes = 64 << 10 // a larger manifest is read alone
 	// Manifests without a valid HMAC may together exceed the usual size by maxExcessBytes.
 	usualManifestBytes = 2 << 10

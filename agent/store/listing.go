@@ -120,6 +120,7 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 	reader := manifestReader{storage: r.storage, files: files, dir: dir, keys: r.keys, memory: memoryOf(ctx)}
 	var errs []error
 	var omittedErrs int
+	var refusal error
 	for part := range slices.Chunk(names, listBatch*parallelBatches) {
 		batches, err := r.listBatches(listCtx, &reader, part)
 		if err != nil {
@@ -134,12 +135,18 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 			reported := min(len(batch.errs), maxListErrors-len(errs))
 			errs = append(errs, batch.errs[:reported]...)
 			omittedErrs += len(batch.errs) - reported
+			if refusal == nil {
+				refusal = batch.refusal
+			}
 		}
 	}
 	for _, err := range errs {
 		if !yield(Entry{}, fmt.Errorf("store %s: %w", r.name, err)) {
 			return false
 		}
+	}
+	if refusal != nil {
+		return fail(refusal)
 	}
 	if omittedErrs > 0 {
 		return fail(fmt.Errorf("%w in %d more files", ErrBadManifest, omittedErrs))
@@ -151,6 +158,7 @@ func (r *Repository) yieldEntries(ctx context.Context, dir string, yield func(En
 type listedBatch struct {
 	entries []Entry
 	errs    []error // of the manifests that cannot be read
+	refusal error   // one of the errors that wrap ErrRefused, which are not in errs
 }
 
 // listBatches reads the named manifests, all batches at the same time. An error ends the listing.
@@ -161,12 +169,11 @@ func (r *Repository) listBatches(ctx context.Context, reader *manifestReader, na
 	for i, chunk := range chunks {
 		group.Go(func() error {
 			return stall.Do(ctx, r.listing(), func(ctx context.Context) error {
-				copies, errs, err := reader.readBatch(ctx, chunk)
+				copies, err := reader.readBatch(ctx, chunk, &batches[i])
 				if err != nil {
 					return err
 				}
-				entries, err := r.entriesOf(ctx, reader, copies)
-				batches[i] = listedBatch{entries, errs}
+				batches[i].entries, err = r.entriesOf(ctx, reader, copies)
 				return err
 			})
 		})
@@ -228,14 +235,14 @@ type manifestReader struct {
 	excessBytes atomic.Int64
 }
 
-// readBatch returns the readable ones of the named manifests, and errs for the others. err ends the listing.
-func (r *manifestReader) readBatch(ctx context.Context, names []string) (copies []listedCopy, errs []error, err error) {
+// readBatch returns the readable ones of the named manifests, and notes the others in result. An error ends the listing.
+func (r *manifestReader) readBatch(ctx context.Context, names []string, result *listedBatch) ([]listedCopy, error) {
 	batch := make([]listedCopy, len(names))
 	for i, name := range names {
 		batch[i].path = r.dir + "/" + name
 	}
 	if err := r.recall(ctx, batch); err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	var unread []string
 	for _, c := range batch {
@@ -245,10 +252,10 @@ func (r *manifestReader) readBatch(ctx context.Context, names []string) (copies 
 	}
 	texts, err := r.files.prefetch(ctx, unread)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	files := prefetched{r.files, texts}
-	copies = batch[:0]
+	copies := batch[:0]
 	for _, c := range batch {
 		var err error
 		if c.manifest == nil {
@@ -259,16 +266,18 @@ func (r *manifestReader) readBatch(ctx context.Context, names []string) (copies 
 		}
 		switch {
 		case ctx.Err() != nil:
-			return nil, nil, ctx.Err()
+			return nil, ctx.Err()
 		case errors.Is(err, stall.ErrHung):
-			return nil, nil, err
+			return nil, err
 		case err == nil:
 			copies = append(copies, c)
+		case errors.Is(err, ErrRefused):
+			result.refusal = err
 		default:
-			errs = append(errs, &ManifestError{c.path, err})
+			result.errs = append(result.errs, &ManifestError{c.path, err})
 		}
 	}
-	return copies, errs, nil
+	return copies, nil
 }
 
 // prefetched is an index that already has the texts of some manifests.

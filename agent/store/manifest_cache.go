@@ -84,7 +84,7 @@ func (c *manifestCache) read() error {
 // chooseSamples picks some of the listed manifests of each KMS key, evenly spread from the first to the last.
 // A bucket still lists what it refuses to read, as after a permission or one of its keys was withdrawn.
 func (c *manifestCache) chooseSamples(listed map[string]Object) {
-	if c.config.SkipsSamples {
+	if c.config.ReadsCopies {
 		return
 	}
 	byKMSKey := map[string][]string{}
@@ -112,7 +112,10 @@ func (c *manifestCache) get(object Object) []byte {
 
 // add caches a manifest, unless it is damaged: that may have happened on the way, and must not last.
 func (c *manifestCache) add(object Object, text []byte, kmsKey string) {
-	if !c.config.IsWritable || c.config.StateDir == "" || c.bytes+len(text) > maxCacheBytes || object.Version == "" || c.get(object) != nil {
+	if !c.config.IsWritable || c.config.StateDir == "" || c.bytes+len(text) > maxCacheBytes || object.Version == "" {
+		return
+	}
+	if c.get(object) != nil && c.manifests[object.Key].KMSKey == kmsKey {
 		return
 	}
 	if _, err := parseManifest(text, nil); err != nil {

@@ -14,8 +14,9 @@ const maxRememberedBytes = 64 << 20
 type CacheConfig struct {
 	StateDir   string // empty for no cache
 	IsWritable bool
-	// SkipsSamples suits a restore or a verification, which read the copies that they are about.
-	SkipsSamples bool
+	// ReadsCopies is for a restore or a verification, which find out for themselves what can be read. Their
+	// listings take no samples, and report [ErrRefused] only after all copies that are not refused.
+	ReadsCopies bool
 }
 
 // Remember returns a context in which listings read each manifest only once, because a run lists a
@@ -105,6 +106,8 @@ func (m *memory) discardCache(name string) {
 	m.discarded[name] = true
 	_ = os.Remove(filepath.Join(m.cache.StateDir, name)) // the caller reports the refusal
 }
+
+func (m *memory) readsCopies() bool { return m != nil && m.cache.ReadsCopies }
 
 func (m *memory) isDiscarded(name string) bool {
 	m.mu.Lock()

@@ -5,11 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
 	"reflect"
 	"runtime"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -220,15 +220,15 @@ func (b *refusingBucket) Get(ctx context.Context, key string) (Download, error) 
 		return Download{}, err
 	}
 	if b.isRefused(number) {
-		return Download{}, fs.ErrPermission
+		return Download{}, ErrRefused
 	}
 	download, err := b.Bucket.Get(ctx, key)
 	download.KMSKey = b.kmsKeys[number]
 	return download, err
 }
 
-// A run notices at once that the bucket refuses the copies of one KMS key, or a range of copies. After any
-// other refusal that a verification has met, every run notices it.
+// A run notices at once that the bucket refuses the copies of one KMS key, or a range of copies. Once a
+// verification has met a single refused copy, every run notices that too.
 func TestCacheHidesNoRefusal(t *testing.T) {
 	const copies = 3 * samplesPerKey
 	objects := newMemoryBucket()
@@ -245,7 +245,7 @@ func TestCacheHidesNoRefusal(t *testing.T) {
 		repo := newStoreIn(bucket)
 		cache := CacheConfig{StateDir: t.TempDir(), IsWritable: true}
 		isNoticed := func() bool {
-			return strings.Contains(fmt.Sprint(describeEntries(Remember(t.Context(), cache), repo)), fs.ErrPermission.Error())
+			return strings.Contains(fmt.Sprint(describeEntries(Remember(t.Context(), cache), repo)), ErrRefused.Error())
 		}
 		if isNoticed() {
 			rt.Fatal("the bucket has refused nothing yet")
@@ -259,7 +259,7 @@ func TestCacheHidesNoRefusal(t *testing.T) {
 			bucket.isRefused = func(number int) bool { return victim <= number && number <= victim+copies/samplesPerKey }
 		default:
 			bucket.isRefused = func(number int) bool { return number == victim }
-			if err := repo.Verify(Remember(t.Context(), cache), stored[victim]); !errors.Is(err, fs.ErrPermission) {
+			if err := repo.Verify(Remember(t.Context(), cache), stored[victim]); !errors.Is(err, ErrRefused) {
 				rt.Fatalf("Verify returned %v", err)
 			}
 		}
@@ -269,4 +269,29 @@ func TestCacheHidesNoRefusal(t *testing.T) {
 			}
 		}
 	})
+}
+
+// Whichever copy a bucket refuses, a restore finds all others, in their order, and then the refusal.
+func TestRefusalHidesNoOtherCopyFromRestore(t *testing.T) {
+	const copies = listBatch*parallelBatches + 2
+	bucket := &refusingBucket{Bucket: newMemoryBucket(), kmsKeys: make([]string, copies), isRefused: func(int) bool { return false }}
+	repo := newStoreIn(bucket)
+	var names []string
+	for i := range copies {
+		names = append(names, put(t, repo, extent(mq.ExtentName(i)), Metadata{}, []byte("log")).Segment.Name)
+	}
+	for _, victim := range []int{0, listBatch + 1, copies - 1} {
+		bucket.isRefused = func(number int) bool { return number == victim }
+		var got []string
+		for c, err := range repo.List(Remember(t.Context(), CacheConfig{ReadsCopies: true}), "ORDERS") {
+			if errors.Is(err, ErrRefused) && !errors.Is(err, ErrBadManifest) {
+				got = append(got, "refusal")
+			} else {
+				got = append(got, c.Segment.Name)
+			}
+		}
+		if want := slices.Concat(names[:victim], names[victim+1:], []string{"refusal"}); !slices.Equal(got, want) {
+			t.Errorf("copy %d is refused: got %q", victim, got)
+		}
+	}
 }

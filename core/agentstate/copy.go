@@ -13,6 +13,23 @@ import (
 
 var copyColumns = []string{"STORE", "QUEUE_MANAGER", "LIBRARY", "SEGMENT", "OPENED", "CLOSED", "FIRST", "LAST", "BYTES", "SHA256", "VERIFIED", "INCARNATION", "OFFLINE"}
 
+// These are the positions in copyColumns.
+const (
+	copyStore = iota
+	copyManager
+	copyLibrary
+	copySegment
+	copyOpened
+	copyClosed
+	copyFirst
+	copyLast
+	copyBytes
+	copySHA256
+	copyVerified
+	copyIncarnation
+	copyOffline
+)
+
 // EncodeCopies returns the response to a STORE query for manifests.
 func EncodeCopies(copies iter.Seq[recovery.Copy]) []byte {
 	return encodeTable(copyColumns, copies, func(c recovery.Copy) []string {
@@ -40,9 +57,9 @@ func DecodeCopies(queueManager string, body []byte, checkName func(recovery.Segm
 	hasManagers := table.Has("QUEUE_MANAGER")
 	copies = slices.Grow(copies, table.Len())
 	for line, cells := range table.Cells(copyColumns...) {
-		manager := cells[1]
+		manager := cells[copyManager]
 		if !hasManagers {
-			cells[1] = queueManager
+			cells[copyManager] = queueManager
 		} else if manager != "" && manager != queueManager {
 			continue
 		}
@@ -56,19 +73,18 @@ func DecodeCopies(queueManager string, body []byte, checkName func(recovery.Segm
 	return copies, problems
 }
 
-// decodeCopy takes the cells in the order of copyColumns.
 func decodeCopy(cells []string, checkName func(recovery.SegmentID) error) (recovery.Copy, error) {
 	c := recovery.Copy{
-		Store:       cells[0],
-		Segment:     recovery.SegmentID{QueueManager: cells[1], Library: cells[2], Name: cells[3]},
-		Opened:      cells[4],
-		Closed:      cells[5],
-		From:        cells[6],
-		To:          cells[7],
-		SHA256:      cells[9],
-		Verified:    strings.EqualFold(cells[10], "YES") || cells[10] == "1",
-		Incarnation: cells[11],
-		Offline:     strings.EqualFold(cells[12], "YES"),
+		Store:       cells[copyStore],
+		Segment:     recovery.SegmentID{QueueManager: cells[copyManager], Library: cells[copyLibrary], Name: cells[copySegment]},
+		Opened:      cells[copyOpened],
+		Closed:      cells[copyClosed],
+		From:        cells[copyFirst],
+		To:          cells[copyLast],
+		SHA256:      cells[copySHA256],
+		Verified:    strings.EqualFold(cells[copyVerified], "YES") || cells[copyVerified] == "1",
+		Incarnation: cells[copyIncarnation],
+		Offline:     strings.EqualFold(cells[copyOffline], "YES"),
 	}
 	if err := checkName(c.Segment); err != nil {
 		return c, err
@@ -85,7 +101,7 @@ func decodeCopy(cells []string, checkName func(recovery.SegmentID) error) (recov
 	if _, err := mq.ParseTimestamp(c.Closed); err != nil {
 		return c, err
 	}
-	size, err := mq.ParseNumber("BYTES", cells[8])
+	size, err := mq.ParseNumber("BYTES", cells[copyBytes])
 	c.Bytes = int64(min(size, 1<<62)) // capped so that it fits in an int64
 	return c, err
 }

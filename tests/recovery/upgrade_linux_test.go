@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -59,8 +58,8 @@ var upgradeScripts = map[string][]string{
 	"transcripts-0.7.0": {"transcripts"},
 }
 
-// currentLedgers matches the archives whose ledger needs no migration. The others meet the condition "migrates".
-var currentLedgers = regexp.MustCompile(`-0\.7\.0$`)
+// currentLedgers has the versions whose ledger needs no migration. The others meet the condition "migrates".
+var currentLedgers = []string{"0.7.0"}
 
 func TestUpgrade(t *testing.T) {
 	testrun.Integration(t)
@@ -76,7 +75,8 @@ func TestUpgrade(t *testing.T) {
 	params := upgradeParams(t, fixtures)
 	for _, name := range slices.Sorted(maps.Keys(upgradeScripts)) {
 		t.Run(name, func(t *testing.T) {
-			if version, ok := strings.CutPrefix(name, "postgresql-"); ok && !slices.Contains([]string{"0.1.0", "0.6.0", "0.7.0"}, version) {
+			kind, version, _ := strings.Cut(name, "-")
+			if kind == "postgresql" && !slices.Contains([]string{"0.1.0", "0.6.0", "0.7.0"}, version) {
 				testrun.NightlyOnly(t, "the site of this version has the same migrations on SQLite")
 			}
 			withArchive := params
@@ -85,7 +85,7 @@ func TestUpgrade(t *testing.T) {
 			}
 			withArchive.Condition = func(condition string) (bool, error) {
 				if condition == "migrates" {
-					return !currentLedgers.MatchString(name), nil
+					return !slices.Contains(currentLedgers, version), nil
 				}
 				return params.Condition(condition)
 			}

@@ -35,10 +35,10 @@ func (e Env) RememberCopies(ctx context.Context) context.Context {
 	return store.Remember(ctx, e.cacheConfig())
 }
 
-// RememberCopiesForRestore is like [Env.RememberCopies], but does not test whether other copies can be read.
+// RememberCopiesForRestore is like [Env.RememberCopies], but a copy that cannot be read hides no other.
 func (e Env) RememberCopiesForRestore(ctx context.Context) context.Context {
 	config := e.cacheConfig()
-	config.SkipsSamples = true
+	config.ReadsCopies = true
 	return store.Remember(ctx, config)
 }
 

@@ -247,7 +247,11 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 		return ctx.Err()
 	}
 	if response := minio.ToErrorResponse(err); response.Code != "" {
-		return b.explainResponse(response)
+		explained := b.explainResponse(response)
+		if response.Code == minio.AccessDenied || isKMSError(response) {
+			return refusal{explained}
+		}
+		return explained
 	}
 	if urlErr, ok := errors.AsType[*url.Error](err); ok {
 		err = urlErr.Err
@@ -263,10 +267,18 @@ func (b *bucket) explain(ctx context.Context, err error) error {
 	return fmt.Errorf("request to %s failed: %.200s; %s in the store block", b.config.Endpoint, cause, advice)
 }
 
+// refusal is a [store.ErrRefused] with a message of its own.
+type refusal struct{ error }
+
+func (refusal) Unwrap() error { return store.ErrRefused }
+
+// isKMSError matches codes such as KMS.NotFoundException and KMS.DisabledException.
+func isKMSError(response minio.ErrorResponse) bool { return strings.HasPrefix(response.Code, "KMS.") }
+
 // explainResponse omits the server's message, which may quote the access key.
 func (b *bucket) explainResponse(response minio.ErrorResponse) error {
 	advice := `check the server and "endpoint"`
-	if strings.HasPrefix(response.Code, "KMS.") { // such as KMS.NotFoundException and KMS.DisabledException
+	if isKMSError(response) {
 		advice = `check that the KMS key exists and is enabled, and check "kms_key"`
 	}
 	switch response.Code {

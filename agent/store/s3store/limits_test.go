@@ -102,12 +102,15 @@ func TestVersioningResponses(t *testing.T) {
 // A refused request is neither a success nor a missing object, which would be replaced.
 func TestRefusedRequests(t *testing.T) {
 	ctx := t.Context()
-	for code, status := range map[string]int{"AccessDenied": 403, "NoSuchBucket": 404, "ConditionalRequestConflict": 409, "PreconditionFailed": 412} {
+	for code, status := range map[string]int{"AccessDenied": 403, "KMS.DisabledException": 400, "NoSuchBucket": 404, "ConditionalRequestConflict": 409, "PreconditionFailed": 412} {
 		b := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(status)
 			fmt.Fprintf(w, "<Error><Code>%s</Code></Error>", code)
 		}).bucket
 		_, getErr := b.Get(ctx, "a")
+		if errors.Is(getErr, store.ErrRefused) != (code == "AccessDenied" || code == "KMS.DisabledException") {
+			t.Errorf("%s: got %v, which is wrongly taken for a refusal or for none", code, getErr)
+		}
 		for i, err := range []error{getErr, b.Delete(ctx, "a"), b.PutIf(ctx, "a", "1", nil), b.Upload(ctx, "a", "a", 0, func(io.Writer) error { return nil })} {
 			if err == nil || errors.Is(err, fs.ErrNotExist) {
 				t.Errorf("%s, request %d: got %v", code, i, err)

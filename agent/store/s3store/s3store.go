@@ -133,7 +133,7 @@ func newTransport(config Config) (*http.Transport, error) {
 	dialer := &net.Dialer{Timeout: config.Timeout}
 	return &http.Transport{
 		Proxy: http.ProxyFromEnvironment, TLSClientConfig: tlsConfig, DisableCompression: true,
-		MaxIdleConnsPerHost: 16, IdleConnTimeout: config.Timeout / 2,
+		MaxIdleConnsPerHost: 32, IdleConnTimeout: config.Timeout / 2,
 		MaxResponseHeaderBytes: maxHeaderBytes, TLSHandshakeTimeout: 2 * config.Timeout, ResponseHeaderTimeout: 2 * config.Timeout,
 		DialContext: func(ctx context.Context, network, address string) (net.Conn, error) {
 			conn, err := dialer.DialContext(ctx, network, address)

@@ -4,8 +4,8 @@
 #   bash make-site.sh /PATH/TO/PROGRAM /PATH/TO/ITS/CHECKOUT
 #
 # The versions are these commits: 0.1.0 b8d4b5de, 0.2.0 b8362dd5, 0.3.0 0f2db2db, 0.4.0 aa0e2d13,
-# 0.5.0 3b511e69 and 0.6.0 1be7bd26. Each site comes from this script as it was in the commit that added
-# the archive. Both 0.1.0 and 0.3.0 have used site-0.1.0-0.3.0.
+# 0.5.0 3b511e69, 0.6.0 1be7bd26 and 0.7.0 4c99502f. Each site comes from this script as it was in the
+# commit that added the archive. Both 0.1.0 and 0.3.0 have used site-0.1.0-0.3.0.
 set -euo pipefail
 umask 077
 program=$1
