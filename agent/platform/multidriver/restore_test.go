@@ -6,6 +6,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"testing"
 
@@ -24,8 +25,12 @@ func TestSaveRemoveRestore(t *testing.T) {
 	forEachFS(t, defaultManager(), func(t *testing.T, fx *fixture) {
 		want, err := os.ReadFile(fx.path(105))
 		fx.must(err)
-		// The restored file takes its permissions from another extent in the directory.
-		fx.must(os.Chmod(fx.path(106), 0o640))
+		// The restored file takes its permissions and size from an extent that MQ has written and completed.
+		fx.must(os.Chmod(fx.path(129), 0o640))
+		for _, unfit := range []int{104, 106, 130} {
+			fx.must(os.Chmod(fx.path(unfit), 0o600))
+			fx.must(os.Truncate(fx.path(unfit), 100))
+		}
 		w := fx.gatedWriter()
 		store := connect.Store{Kind: "directory"}
 		content, err := w.Save(t.Context(), fx.extentID(105), store)
@@ -52,7 +57,7 @@ func TestSaveRemoveRestore(t *testing.T) {
 		fx.must(err)
 		info, err := os.Stat(fx.path(105))
 		fx.must(err)
-		if !bytes.Equal(got, want) || info.Mode().Perm() != 0o640 && info.Mode().Perm() != 0o660 {
+		if !bytes.Equal(got, want) || info.Mode().Perm() != 0o640 && runtime.GOOS != "windows" {
 			t.Errorf("restored extent has %d bytes and mode %s; want the original content and the mode of another extent", len(got), info.Mode())
 		}
 		if _, err := os.Stat(leftover); !errors.Is(err, os.ErrNotExist) {

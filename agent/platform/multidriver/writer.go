@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
+	"slices"
 	"strings"
 	"time"
 
@@ -419,7 +421,7 @@ func (w *writer) restore(ctx context.Context, dir *logDir, status logStatus, arc
 		if err := w.requireLocal(ctx, archived.Segment.QueueManager); err != nil {
 			return err
 		}
-		template, err = w.nearestExtent(ctx, dir, number)
+		template, err = templateExtent(ctx, dir, number)
 		return err
 	})
 	if err != nil {
@@ -446,30 +448,26 @@ func (w *writer) requireLocal(ctx context.Context, queueManager string) error {
 	return nil
 }
 
-// nearestExtent returns the name of the existing extent whose number is closest to
-// number. A restored extent takes its size, owner and mode from that extent.
-func (*writer) nearestExtent(ctx context.Context, dir *logDir, number int) (string, error) {
+// templateExtent returns the extent from which the restored extent number takes its size, owner and mode.
+// That is the newest but one: MQ may still be formatting the newest, and an operator may have put old ones back as root.
+func templateExtent(ctx context.Context, dir *logDir, number int) (string, error) {
 	names, err := dir.Names(ctx)
 	if err != nil {
 		return "", err
 	}
-	nearest := ""
-	nearestDistance := 0
+	distances := map[string]int{}
 	for _, name := range names {
-		kind, otherNumber, err := mq.ParseExtent(name)
-		if err != nil || kind != mq.LogExtent || otherNumber == number {
-			continue
-		}
-		if d := max(mq.ExtentDistance(number, otherNumber), mq.ExtentDistance(otherNumber, number)); nearest == "" || d < nearestDistance {
-			nearest = name
-			nearestDistance = d
+		kind, other, err := mq.ParseExtent(name)
+		if err == nil && kind == mq.LogExtent && other != number {
+			distances[name] = mq.ExtentDistance(number, other)
 		}
 	}
-	if nearest == "" {
+	if len(distances) == 0 {
 		return "", fmt.Errorf("%s contains no other extent to take the size and owner from; "+
 			"check that its file system is mounted, and see docs/will-not-start.md#if-the-log-directory-is-missing-or-empty", dir.path)
 	}
-	return nearest, nil
+	others := slices.SortedFunc(maps.Keys(distances), func(a, b string) int { return distances[a] - distances[b] })
+	return others[max(len(others)-2, 0)], nil
 }
 
 // RemoveFiles implements [connect.Writer].

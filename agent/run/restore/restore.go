@@ -689,8 +689,10 @@ func (r *restorer) restoreCopy(ctx context.Context, writer connect.Writer, c rec
 // readCopy passes the content of a copy to write. The content ends with an error unless it is intact. If
 // anything fails, damaged reports whether the cause was a damaged or unreadable copy, and the error names the store.
 func (r *restorer) readCopy(ctx context.Context, c recovery.Copy, item *progress.Item, write func(io.Reader) error) (damaged bool, err error) {
-	backend := r.Backends[c.Store]
 	content, err := r.open(ctx, c)
+	if errors.Is(err, store.ErrDamaged) {
+		r.markDamaged(ctx, c)
+	}
 	if err != nil {
 		return true, err // the store has added its name
 	}
@@ -702,12 +704,16 @@ func (r *restorer) readCopy(ctx context.Context, c recovery.Copy, item *progress
 	}
 	damaged = errors.Is(reader.err, store.ErrDamaged) || errors.Is(err, store.ErrDamaged)
 	if damaged {
-		// Verify marks the copy as damaged in its store.
-		if verifyErr := backend.Verify(ctx, c); verifyErr != nil {
-			r.warnings.Add("verification failed", store.CauseOf(c.Store, verifyErr), verifyErr, "store", c.Store, "segment", c.Segment.String())
-		}
+		r.markDamaged(ctx, c)
 	}
 	return damaged || reader.err != nil, err
+}
+
+// markDamaged verifies a copy, which marks it as damaged in its store. Later runs then no longer count it.
+func (r *restorer) markDamaged(ctx context.Context, c recovery.Copy) {
+	if err := r.Backends[c.Store].Verify(ctx, c); err != nil {
+		r.warnings.Add("verification failed", store.CauseOf(c.Store, err), err, "store", c.Store, "segment", c.Segment.String())
+	}
 }
 
 // errorRecordingReader remembers the error of a failed read, so that the error is known
