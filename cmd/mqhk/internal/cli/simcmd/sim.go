@@ -42,7 +42,7 @@ one is missing. Only these commands advance the clock. See docs/guides/simulator
 		names = append(names, zosCommand.Name())
 	}
 	cmd.AddCommand(zosCommands...)
-	cmd.Long += "\n\nThese commands for z/OS are not listed below, but have their own help:\n" + strings.Join(names, ", ") + "."
+	cmd.Long += "\n\nThese further commands are for z/OS, and each has its own help:\n" + strings.Join(names, ", ") + "."
 	return cmd
 }
 
