@@ -26,6 +26,8 @@ type errorLogHost struct {
 	cache    connect.Cache
 	received int
 	records  int
+	// sendsAll is set for a host that has no tool for SHA-256, and so cannot compare a file with the cache.
+	sendsAll bool
 }
 
 func newErrorLogHost(t *testing.T, prefix ...string) *errorLogHost {
@@ -79,6 +81,9 @@ func (h *errorLogHost) check(situation string, number, transferred int) {
 	if omitted, content := mq.CutOmitted(response.Body); !bytes.Equal(content, want[omitted:]) || (omitted > 0) != (len(want) > connect.MaxOutput) {
 		h.t.Errorf("%s: %d bytes after %d that were omitted differ from the file", situation, len(content), omitted)
 	}
+	if h.sendsAll {
+		transferred = len(want)
+	}
 	if h.received < transferred || h.received > transferred+3*connect.PartBlock {
 		h.t.Errorf("%s: %d bytes were transferred, want about %d", situation, h.received, transferred)
 	}
@@ -86,13 +91,15 @@ func (h *errorLogHost) check(situation string, number, transferred int) {
 
 func TestErrorLogIsTransferredOnce(t *testing.T) {
 	testrun.Linux(t)
-	for _, kind := range testrun.Pick([]string{"gnu", hosttools.AIX, hosttools.BusyBox}, []string{"gnu", hosttools.AIX, hosttools.BusyBox, hosttools.POSIX}) {
+	for _, kind := range []string{"gnu", hosttools.AIX, hosttools.BusyBox, hosttools.POSIX} {
 		t.Run(kind, func(t *testing.T) {
 			prefix := []string{"env"}
 			if kind != "gnu" {
 				prefix = append(prefix, "PATH="+hosttools.Dir(t, kind))
 			}
-			testErrorLogIsTransferredOnce(newErrorLogHost(t, prefix...))
+			h := newErrorLogHost(t, prefix...)
+			h.sendsAll = kind == hosttools.POSIX
+			testErrorLogIsTransferredOnce(h)
 		})
 	}
 }
