@@ -122,6 +122,8 @@ func TestFailedRestoreLeavesNoFile(t *testing.T) {
 			// The restored extent must have the size of its sibling, S0000104.LOG.
 			if err := dir.Restore(t.Context(), "S0000105.LOG", "S0000104.LOG", test.size, test.content); !errorContains(err, test.want) {
 				t.Errorf("%s: got error %v, want one containing %q", name, err, test.want)
+			} else if errors.Is(err, errDamaged) && errorContains(err, "65536 bytes") {
+				t.Errorf("%s: the error also blames the size: %v", name, err)
 			}
 		}
 		if after := fx.listExtents(); !slices.Equal(before, after) {

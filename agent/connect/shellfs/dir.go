@@ -3,6 +3,7 @@ package shellfs
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,7 +199,8 @@ func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, 
 	ctx = context.WithValue(ctx, ignoresOutputKey{}, true)
 	_, err := d.runScript(ctx, restoreScript, reader, name, connect.TempName(name), sibling, strconv.FormatInt(size, 10))
 	if err != nil {
-		err = errors.Join(reader.sourceErr(), err, d.Discard(context.WithoutCancel(ctx), name))
+		// After an error of the source, the script only finds that the content is too short.
+		err = errors.Join(cmp.Or(reader.sourceErr(), err), d.Discard(context.WithoutCancel(ctx), name))
 	}
 	return err
 }
