@@ -18,7 +18,6 @@ import (
 	"github.com/mqhk/mqhk/agent/record"
 	"github.com/mqhk/mqhk/core/finding"
 	"github.com/mqhk/mqhk/internal/testutil/testrun"
-	_ "github.com/mqhk/mqhk/internal/testutil/testrun" // fixes the random seed of property tests
 	"github.com/mqhk/mqhk/plugins/sdk"
 )
 
@@ -231,7 +230,29 @@ func hostile(t *testing.T, name string, n int, text string) record.Record {
 	return rec
 }
 
-var markdownFence = regexp.MustCompile("(?s)```+text\n.*?\n```+\n")
+// withoutCodeBlocks removes the fenced blocks of a Markdown text. As in CommonMark, a block ends at
+// a fence that is at least as long as its first, or with the list item that it is in.
+func withoutCodeBlocks(markdown string) string {
+	var prose strings.Builder
+	var indent, fence string
+	for line := range strings.Lines(markdown) {
+		if opening := openingFence.FindStringSubmatch(line); fence == "" && opening != nil {
+			indent, fence = opening[1], opening[2]
+			continue
+		}
+		text := strings.TrimSpace(line)
+		switch {
+		case fence == "" || text != "" && !strings.HasPrefix(line, indent):
+			fence = ""
+			prose.WriteString(line)
+		case strings.HasPrefix(text, fence) && strings.Trim(text, "`") == "":
+			fence = ""
+		}
+	}
+	return prose.String()
+}
+
+var openingFence = regexp.MustCompile("^( *)(```+)text\n")
 
 // Text from a target or a plugin cannot control a terminal or become markup.
 func TestHostileText(t *testing.T) {
@@ -244,7 +265,7 @@ func TestHostileText(t *testing.T) {
 			rt.Fatalf("unprintable character in %q", out[i:min(i+40, len(out))])
 		}
 		if options.Format == Markdown {
-			out = markdownFence.ReplaceAllString(out, "") + "<script>" // HTML has one of its own
+			out = withoutCodeBlocks(out) + "<script>" // HTML has one of its own
 		}
 		isMarkup := options.Format == Markdown || options.Format == HTML
 		if isMarkup && (strings.Count(out, "<script>") != 1 || strings.Contains(out, "<img")) || options.Format == Markdown && strings.Contains(out, "[a](") {
