@@ -12,6 +12,7 @@ import (
 var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
 func TestMain(m *testing.M) {
+	builtintest.ServeIfPlugin(testBuild.Builtins)
 	testrun.IgnoreUserDirectories()
 	m.Run()
 }

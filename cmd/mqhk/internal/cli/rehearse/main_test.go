@@ -23,14 +23,11 @@ var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))
 // TestMain lets the test binary act as a built-in plugin and as the plugin "rmlog".
 func TestMain(m *testing.M) {
 	testrun.IgnoreUserDirectories()
-	switch {
-	case strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-rmlog"):
+	if strings.HasPrefix(filepath.Base(os.Args[0]), "mqhk-plugin-rmlog") {
 		serve.Plugin(rmlogPlugin{})
 		fastexit.Exit(0)
-	case len(os.Args) > 2 && os.Args[1] == "plugin-serve":
-		serve.Plugin(testBuild.Builtins[os.Args[2]].Plugin)
-		fastexit.Exit(0)
 	}
+	builtintest.ServeIfPlugin(testBuild.Builtins)
 	m.Run()
 }
 

@@ -26,7 +26,6 @@ import (
 	"github.com/mqhk/mqhk/core/format/qmconfig"
 	"github.com/mqhk/mqhk/core/mq"
 	"github.com/mqhk/mqhk/core/transcript"
-	"github.com/mqhk/mqhk/plugins/sdk/serve"
 )
 
 var (
@@ -37,10 +36,7 @@ var (
 var testBuild = cliutil.Build{Builtins: builtintest.Plugins(cliutil.Version(""))}
 
 func TestMain(m *testing.M) {
-	if len(os.Args) > 2 && os.Args[1] == "plugin-serve" { // in the nightly run
-		serve.Plugin(testBuild.Builtins[os.Args[2]].Plugin)
-		return
-	}
+	builtintest.ServeIfPlugin(testBuild.Builtins)
 	m.Run()
 }
 
