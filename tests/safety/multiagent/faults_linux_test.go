@@ -31,6 +31,8 @@ const (
 var (
 	clusterHosts   = []string{"mq-a", "mq-b", "mq-c"}
 	clusterTargets = []string{"QM1", "QM2", localTarget}
+	// The other hosts would report the local target as not configured if it were in their mqs.ini.
+	clusterSystems = map[string]string{"QM1": "SYS1", "QM2": "SYS1", localTarget: "SYS2"}
 	clusterTasks   = []string{"nightly/extents", "nightly/diagnostics", "nightly/configuration", "nightly/store-prune-vault"}
 )
 
@@ -101,7 +103,8 @@ func (c *cluster) writeConfig(dir, host, hostOfLocal string) {
 		if target == localTarget {
 			host = hostOfLocal
 		}
-		text += fmt.Sprintf(targetConfig, target, host, c.path("bin"), c.path("estate/systems/SYS1/var/mqm"))
+		system := clusterSystems[target]
+		text += fmt.Sprintf(targetConfig, target, host, c.path("bin", system), c.path("estate/systems", system, "var/mqm"))
 	}
 	harness.WriteFile(c, c.path(dir, "site.hcl"), text)
 }
@@ -125,12 +128,14 @@ func newCluster(t *testing.T) *cluster {
 	hostname, err := os.Hostname()
 	must(t, err)
 	c.writeConfig("operator.d", hostname, hostname)
-	where := " --no-sync"
+	program := harness.Program(t)
+	noSync := " --no-sync" // only for a new estate
 	for _, target := range clusterTargets {
-		c.mqhk("sim init " + target + " --platform multiplatforms --pages 64 --primaries 10" + where)
-		where = " --system SYS1"
+		system := clusterSystems[target]
+		c.mqhk("sim init " + target + " --platform multiplatforms --pages 64 --primaries 10 --system " + system + noSync)
+		c.mqhk("sim commands " + c.path("bin", system) + " --system " + system + " --program " + program)
+		noSync = ""
 	}
-	c.mqhk("sim commands " + c.path("bin") + " --program " + harness.Program(t))
 	c.work()
 	c.mqhk("run")
 	c.mqhk("run --apply")
@@ -268,7 +273,8 @@ var clusterFaults = []struct {
 		event := c.awaitEvent(lostEvent(host))
 		// It wakes during or after the takeover. If it has locked the store's directory, the takeover waits for it.
 		time.Sleep(time.Duration(c.random.Int64N(int64(ledger.HeartbeatTimeout()))))
-		return []string{event}
+		// If it has the channel's lock, the notification takes minutes. Its run has then been stuck for that long.
+		return []string{event, "warning task-failed run in progress"}
 	}},
 	{"an agent is stopped", func(c *cluster, beginNight func()) []string {
 		beginNight()
@@ -321,7 +327,7 @@ var clusterFaults = []struct {
 }
 
 func (c *cluster) oldestExtent(target string) string {
-	extents, err := filepath.Glob(c.path("estate/systems/SYS1/var/mqm/log", target, "active", "S*.LOG"))
+	extents, err := filepath.Glob(c.path("estate/systems", clusterSystems[target], "var/mqm/log", target, "active", "S*.LOG"))
 	must(c.T, err)
 	return extents[0]
 }
@@ -411,7 +417,7 @@ func (c *cluster) checkRecovery() {
 		messages := c.mqhk("sim messages " + target)
 		c.mqhk("sim fault " + target + " damage REPORTS")
 		c.mqhk("archive restore " + target + " --for media")
-		c.mqhk("sim control -- rcrmqobj -m " + target + " -t qlocal REPORTS")
+		c.mqhk("sim control --system " + clusterSystems[target] + " -- rcrmqobj -m " + target + " -t qlocal REPORTS")
 		if recovered := c.mqhk("sim messages " + target); recovered != messages {
 			c.Errorf("%s had the messages\n%s\nand after the recovery\n%s", target, messages, recovered)
 		}
