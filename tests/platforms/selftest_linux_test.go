@@ -376,5 +376,5 @@ func TestSelftestNoticesChangedMessage(t *testing.T) {
 	h := newSelftestHost(t)
 	h.only(fastStartupScenario)
 	h.replace("amqsput", `sed '3s/.$/x/' | real/amqsput "$@"`)
-	h.expect(h.command("--yes"), 1, `^FAILED +fast-startup/put: the 10 messages on the queue differ`)
+	h.expect(h.command("--yes"), 1, `^FAILED +fast-startup/put: the messages on the queue differ from those that were put: 10 were put, and 10 are`)
 }
