@@ -302,7 +302,7 @@ func (h *installedHost) applyAndRestore() {
 	h.write("mqhk.d/images.hcl", `policy "images" { extends = "conservative" }`)
 	h.run(0, `yes \w+ images rcdmqimg`, "target", "check")
 	h.check(os.Remove(h.dir + "/mqhk.d/images.hcl"))
-	h.run(0, `(?s)APPLY: deleted [1-9].*mqhk archived [1-9]`, "run", "--apply")
+	h.run(0, `DELETED ARCHIVED .*QM1 ok [1-9] [1-9]`, "run", "--apply")
 	h.sim("fault", "QM1", "damage", "ORDERS.IN")
 	h.run(0, `done .*from store vault`, "archive", "restore", "QM1", "--for", "media")
 	h.sim("control", "--", "rcrmqobj", "-m", "QM1", "-t", "qlocal", "ORDERS.IN")
