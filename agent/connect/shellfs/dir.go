@@ -3,7 +3,6 @@ package shellfs
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -198,11 +197,13 @@ func (d *logDir) Restore(ctx context.Context, name, sibling string, size int64, 
 	reader := &holdbackReader{source: io.LimitReader(content, size+1)}
 	ctx = context.WithValue(ctx, ignoresOutputKey{}, true)
 	_, err := d.runScript(ctx, restoreScript, reader, name, connect.TempName(name), sibling, strconv.FormatInt(size, 10))
-	if err != nil {
-		// After an error of the source, the script only finds that the content is too short.
-		err = errors.Join(cmp.Or(reader.sourceErr(), err), d.Discard(context.WithoutCancel(ctx), name))
+	if err == nil {
+		return nil
 	}
-	return err
+	if sourceErr := reader.sourceErr(); sourceErr != nil { // the script only finds that the content is too short
+		err = sourceErr
+	}
+	return errors.Join(err, d.Discard(context.WithoutCancel(ctx), name))
 }
 
 // holdbackReader withholds the last chunk until its source returns io.EOF. The process
