@@ -86,12 +86,18 @@ func newResult(rec record.Record, plans []record.Target, policy string) result {
 }
 
 // healthOf returns the health according to some of the plans in rec. The tasks of an
-// unfinished run have no results, so they say nothing about it.
+// unfinished run have no results, so they say nothing about it. Nor does a task that a hold or
+// a note has stopped before it had a plan.
 func healthOf(rec record.Record, plans ...record.Target) monitor.Health {
 	if isUnfinished(rec.Run) {
 		plans = nil
 	}
-	return monitor.OfTasks(rec.DryRun, plans...)
+	health := monitor.OfTasks(rec.DryRun, plans...)
+	isUnchecked := func(p record.Target) bool { return !rec.Coverage(p).Planned && !p.IsInPlannedStop() }
+	if health.State == monitor.OK && slices.ContainsFunc(plans, isUnchecked) {
+		health.State = monitor.Unknown
+	}
+	return health
 }
 
 // label names the result in a sentence.

@@ -106,6 +106,18 @@ func TestGolden(t *testing.T) {
 	}
 }
 
+// A task that a note has stopped before it had a plan is no evidence that its target is ok.
+func TestStoppedTaskIsNotOK(t *testing.T) {
+	rec := load(t, "qm1")
+	rec.DryRun = false
+	rec.Targets = []record.Target{{Name: "QM1", Findings: []finding.Finding{finding.New(finding.StoppedOnRequest, "the run stopped")}}}
+	for format, want := range map[Format]string{Text: "QM1 was not checked", JSON: `"state": "unknown"`} {
+		if text := render(t, rec, Options{Format: format}); !strings.Contains(text, want) {
+			t.Errorf("%s report lacks %q:\n%s", format, want, text)
+		}
+	}
+}
+
 // No format says that nothing was changed unless the record proves it.
 func TestBannerDoesNotTrustTheMode(t *testing.T) {
 	marked, unfinished := failedApply(t), failedApply(t)
